@@ -3,7 +3,7 @@
  * figures that have an aim. bench/README.md describes the benchmarks and the flags.
  */
 
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { type ParseArgsOptionsConfig, parseArgs } from 'node:util';
 import { parseProperties } from '@naru/config';
@@ -194,7 +194,8 @@ const flags = tokens.flatMap((token) =>
     : [],
 );
 const machine = { cpu: cpus()[0]?.model, cores: cpus().length, memoryBytes: totalmem(), node: process.version };
-const run: Run = { machine, kafka: `Kafka ${release.version}`, scale, flags, figures };
+const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8'));
+const run: Run = { machine, version, kafka: `Kafka ${release.version}`, scale, flags, figures };
 for (const name of selected) {
   const startedAtMs = performance.now();
   // A benchmark that fails must not discard the figures of the others.

@@ -51,7 +51,8 @@ function publish(name: string, run: Run): void {
   const { cores, cpu, memoryBytes, node } = run.machine;
   const command = ['npm run bench -- --only', name, ...run.flags].join(' ').replace(/(--baseline) \S+/, '$1 DIRECTORY');
   const machine = `${cores} cores (${cpu}) with ${Math.round(memoryBytes / 2 ** 30)} GiB and Node ${node}`;
-  const source = [`Measured by \`${command}\` on ${machine}.`, ...footnotesOf(run.figures)].join('\n');
+  const release = run.version === undefined ? '' : ` with Naru ${run.version}`;
+  const source = [`Measured${release} by \`${command}\` on ${machine}.`, ...footnotesOf(run.figures)].join('\n');
   replaceFigures(resultsPath, name, [source, markdownTable(cellsOf(resultsOf(run.figures), run.kafka))]);
 }
 

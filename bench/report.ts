@@ -37,6 +37,8 @@ export interface Run {
     readonly memoryBytes: number;
     readonly node: string;
   };
+  /** The version of Naru. Files of releases before 0.8.0 lack it. */
+  readonly version?: string;
   /** The name and release of the Kafka that the figures are compared with. */
   readonly kafka: string;
   readonly scale: number;
@@ -122,6 +124,7 @@ function formatAim({ value, bound, of }: Aim, { unit, limit }: Figure): string {
 }
 
 function ratio(value: number, reference: number): string {
+  if (value > 0 && value / reference < 0.005) return '< 0.01';
   return Number.isFinite(value / reference) ? formatNumber(value / reference) : '';
 }
 

@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { client } from '../../tests/harness/faults/network.ts';
 import { starve } from '../../tests/harness/faults/starvation.ts';
 import type { HostedCluster } from './clusters.ts';
+import type { Flood } from './flood.ts';
 import { endpointOf, endpoints, hostIds, type Site } from './site.ts';
 
 export interface Scene {
@@ -19,6 +20,8 @@ type Injection = (scene: Scene) => unknown;
 export interface Case {
   readonly title: string;
   readonly inject: Injection;
+  /** A load that begins before the fault. Busy brokers are outside the promise, so such a case has no aims. */
+  readonly background?: Injection;
   /** No role may move. */
   readonly isControl?: boolean;
   /** What the fault adds to the syncs of all hosts. */
@@ -69,11 +72,11 @@ const onAllHosts =
   };
 
 const flooded =
-  (partitions: number): Injection =>
+  (flood: Flood): Injection =>
   async ({ site, cluster: { bootstrapServers, directory }, host, fault, notes }) => {
     const agent = site.startAgent(new URL('./flood.ts', import.meta.url), client, directory);
     fault.defer(() => agent.close());
-    await agent.request({ command: 'start', bootstrapServers, partitions, host });
+    await agent.request({ command: 'start', bootstrapServers, host, ...flood });
     fault.defer(async () => void notes.push(`${await agent.request({ command: 'stop' })} records of 1 KiB a second`));
   };
 
@@ -101,6 +104,11 @@ export const badHostCases: Readonly<Record<string, Case>> = {
   'hung-disk': { title: 'Syncs of one host hang', inject: slowSyncs(Number.POSITIVE_INFINITY) },
   starved: { title: 'One host runs a tenth of the time', inject: starved },
   'packet-loss': { title: 'One host loses 10 % of its packets', inject: lossy },
+  'packet-loss-busy': {
+    title: 'One host loses 10 % of its packets, beside a load of 20 MB/s',
+    inject: lossy,
+    background: flooded({ partitions: 6, perSecond: 20_000 }),
+  },
   ...silentHosts,
   ...Object.fromEntries(Object.entries(silentHosts).map(([name, each]) => [`${name}-dns`, withLossyDns(each)])),
   'all-sync-140': {
@@ -115,6 +123,6 @@ export const badHostCases: Readonly<Record<string, Case>> = {
 };
 
 export const fullLoadCases: Readonly<Record<string, Case>> = {
-  spread: { title: 'Full load on six partitions', inject: flooded(6), isControl: true },
-  'hot-partition': { title: 'Full load on one partition', inject: flooded(1), isControl: true },
+  spread: { title: 'Full load on six partitions', inject: flooded({ partitions: 6 }), isControl: true },
+  'hot-partition': { title: 'Full load on one partition', inject: flooded({ partitions: 1 }), isControl: true },
 };

@@ -17,6 +17,8 @@ export type Changes = Readonly<Record<string, number>>;
 export interface HostedCluster extends AsyncDisposable {
   readonly bootstrapServers: string;
   readonly directory: string;
+  /** Only Naru's brokers are listed. */
+  readonly brokerPids: ReadonlyMap<number, number>;
   signal(host: number, signal: 'SIGSTOP' | 'SIGCONT'): void;
   kill(host: number): Promise<unknown>;
   start(host: number): Promise<unknown>;
@@ -56,12 +58,14 @@ export async function startHostedNaru(
     keepLogs(directory, name, '**/{node.log*,*.txt}');
     rmSync(directory, { recursive: true });
   });
+  const brokerPids = new Map<number, number>();
   const nodes = hostIds.map((host) =>
     (['coordinator', 'broker'] as const).map((kind) => {
       const command = [...site.commandPrefixOf(host), resolve(checkout, 'bin/naru'), kind, '--supervised'];
       const own = settingsOf(kind, host, site.network.listenHost(endpointOf(host)));
       const settings = { ...own, 'host.id': endpointOf(host), ...(kind === 'broker' && brokerSettings) };
-      return stack.adopt(new NodeProcess(directory, `${kind}-${host}`, { command, settings }), (node) => node.kill());
+      const launch = { command, settings, onSpawned: (pid: number) => kind === 'broker' && brokerPids.set(host, pid) };
+      return stack.adopt(new NodeProcess(directory, `${kind}-${host}`, launch), (node) => node.kill());
     }),
   );
   const script = new URL('../../tests/harness/faults/observer.ts', import.meta.url);
@@ -82,6 +86,7 @@ export async function startHostedNaru(
   return {
     bootstrapServers: hostIds.map((host) => `${nameOf(host)}:9092`).join(),
     directory,
+    brokerPids,
     signal: (host, signal) => nodesOn(host).map((node) => node.signal(signal)),
     kill: (host) => Promise.all(nodesOn(host).map((node) => node.kill())),
     start: (host) => Promise.all(nodesOn(host).map((node) => node.start())),
@@ -118,6 +123,7 @@ export async function startHostedKafka(site: Site): Promise<HostedCluster> {
   return {
     bootstrapServers: kafka.bootstrapServers,
     directory: kafka.directory,
+    brokerPids: new Map(),
     signal: (host, signal) => kafka.programs[host - 1]?.child.kill(signal),
     kill: (host) => kafka.killNode(host),
     start: async (host) => kafka.startNode(host),

@@ -10,6 +10,8 @@ export interface Measurement {
   readonly faultMs: number;
   /** The end of the fault. An operation that was still running counts until then. */
   readonly healedMs: number;
+  /** The use of the main thread of the host's broker before the fault. */
+  readonly busyShare: number;
   readonly changes: Changes;
   readonly notes: readonly string[];
 }
@@ -59,19 +61,21 @@ export function detailsOf(measurement: Measurement): string[] {
   });
 }
 
-export function figuresOf({ title, isControl, syncDelayMs }: Case, measurement: Measurement): Figure[] {
+export function figuresOf({ title, isControl, syncDelayMs, background }: Case, measurement: Measurement): Figure[] {
   const latencies = latenciesOf(measurement);
   const writes = latencies.get('write') as Latencies;
   const figure = (name: string, value: number, unit: string, aim?: number): Figure => ({
     name: `${title}: ${name}`,
     value,
     unit,
-    aim: aim === undefined ? undefined : atMost(aim),
+    aim: aim === undefined || background !== undefined ? undefined : atMost(aim),
   });
   const p50 = quantile(writes.after, 0.5);
   if (isControl) {
     return [
-      ...(syncDelayMs === undefined ? [] : [figure('p50 of writes, to that delay', p50 / syncDelayMs, '×', 1.7)]),
+      ...(syncDelayMs === undefined
+        ? []
+        : [figure('p50 of writes, divided by the delay', p50 / syncDelayMs, '×', 1.7)]),
       ...Object.entries(measurement.changes).map(([name, count]) => figure(name, count, 'changes', 0)),
     ];
   }
@@ -79,7 +83,13 @@ export function figuresOf({ title, isControl, syncDelayMs }: Case, measurement: 
     figure('longest write', writes.longest / 1_000, 's', 3),
     figure('longest operation', Math.max(...latencies.values().map(({ longest }) => longest)) / 1_000, 's', 3),
     figure('p50 of writes from 5 s on', p50, 'ms'),
-    figure('p50, to that before', growthOf(writes, 0.5), '×', 1.5),
-    figure('p99, to that before', growthOf(writes, 0.99), '×', 3),
+    figure('growth of the p50', growthOf(writes, 0.5), '×', 1.5),
+    figure('growth of the p99', growthOf(writes, 0.99), '×', 3),
+    ...(background === undefined
+      ? []
+      : [
+          figure('p99 of writes from 5 s on', quantile(writes.after, 0.99), 'ms'),
+          figure('main thread of its broker before the fault', 100 * measurement.busyShare, '% of a core'),
+        ]),
   ];
 }

@@ -1,13 +1,20 @@
-/** Writes as fast as the cluster acknowledges. It runs as an `Agent`, so that it does not delay the measured client. */
+/** Writes at full speed, or at a steady rate. It runs as an `Agent`, so that it does not delay the measured client. */
 
 import { randomBytes } from 'node:crypto';
 import { Client } from '@naru/client';
 import { serveRequests } from '../../tests/harness/faults/agent.ts';
 import { createTopic } from '../../tests/harness/topics.ts';
+import { atRate } from '../pace.ts';
 import { assignmentsFrom } from './placement.ts';
 
+export interface Flood {
+  readonly partitions: number;
+  /** Records of 1 KiB. The default is as many as the cluster acknowledges. */
+  readonly perSecond?: number;
+}
+
 type Request = { readonly id: number } & (
-  | { readonly command: 'start'; readonly bootstrapServers: string; readonly partitions: number; readonly host: number }
+  | ({ readonly command: 'start'; readonly bootstrapServers: string; readonly host: number } & Flood)
   /** Responds with the acknowledged records per second. */
   | { readonly command: 'stop' }
 );
@@ -22,18 +29,21 @@ const configs = {
 let isStopped = false;
 let rate: Promise<number> | undefined;
 
-async function flood(client: Client, partitions: number): Promise<number> {
+async function flood(client: Client, { partitions, perSecond }: Flood): Promise<number> {
   // With small batches, the round trips would limit the rate before the brokers do.
   const producer = client.producer({ batchSize: 262_144 });
   const [value, startMs] = [randomBytes(1_024), performance.now()];
   let acknowledged = 0;
   let failure: Error | undefined;
-  for (let i = 0; !isStopped; i++) {
-    const hasRoom = producer.send({ topic, partition: i % partitions, value }, (error) => {
+  let sent = 0;
+  const send = (): boolean =>
+    producer.send({ topic, partition: sent++ % partitions, value }, (error) => {
       if (error) failure ??= error;
       else acknowledged++;
     });
-    if (!hasRoom) await producer.ready();
+  while (!isStopped) {
+    if (perSecond !== undefined) await atRate(perSecond, perSecond, send);
+    else if (!send()) await producer.ready();
   }
   if (failure !== undefined) throw failure;
   return Math.round((1_000 * acknowledged) / (performance.now() - startMs));
@@ -47,6 +57,6 @@ serveRequests(async (request: Request) => {
   const { bootstrapServers, partitions, host } = request;
   const client = new Client({ bootstrapServers });
   await createTopic(client, { name: topic, assignments: assignmentsFrom(host, partitions), configs });
-  rate = flood(client, partitions);
+  rate = flood(client, request);
   return 0;
 });

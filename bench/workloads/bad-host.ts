@@ -12,6 +12,7 @@ import { Site } from '../bad-host/site.ts';
 import { variantOf } from '../load/variants.ts';
 import { type Figure, verdictOf } from '../report.ts';
 import { ifKafkaIsAvailable } from '../systems.ts';
+import { mainThreadSecondsOf } from '../usage.ts';
 import type { LoadOptions } from './load.ts';
 
 type Options = LoadOptions & { readonly cases?: string | undefined };
@@ -55,7 +56,7 @@ async function compare(cases: Readonly<Record<string, Case>>, duringMs: number, 
       const measurement = await measure(site, cluster, each, { ...plan, ...own });
       const [figures, failures] = [figuresOf(each, measurement), failuresOf(measurement)];
       const missed = figures.filter((figure) => verdictOf(figure) !== 'met').map(({ name }) => name.split(': ')[1]);
-      const verdict = missed.length === 0 ? 'all aims met' : `missed: ${missed.join('; ')}`;
+      const verdict = missed.length === 0 ? 'no aim missed' : `missed: ${missed.join('; ')}`;
       console.log(`  ${[...failures, `nothing acknowledged is lost; ${verdict}`].join('\n  ')}\n`);
       results.push({ title, figures, notes: failures.map((text) => `${each.title}, on ${title}: ${text}.`) });
     } catch (error) {
@@ -85,22 +86,41 @@ async function compare(cases: Readonly<Record<string, Case>>, duringMs: number, 
 }
 
 /** Prints the latencies of each kind of operation. Throws if anything that was acknowledged is lost. */
-async function measure(site: Site, cluster: HostedCluster, { inject }: Case, plan: Plan): Promise<Measurement> {
+async function measure(
+  site: Site,
+  cluster: HostedCluster,
+  { inject, background }: Case,
+  plan: Plan,
+): Promise<Measurement> {
   const { bootstrapServers, directory } = cluster;
   await using stack = new AsyncDisposableStack();
   const application = site.startAgent(new URL('../bad-host/application.ts', import.meta.url), client, directory);
   stack.defer(() => application.close());
   const host = await application.request({ command: 'start', bootstrapServers, ...plan });
-  const [before, healthyMs] = [await cluster.changes(), monotonicMs()];
-  await delay(plan.beforeMs);
-  const [faultMs, notes] = [monotonicMs(), [`host ${host} at ${new Date().toISOString()}`]];
   await using fault = new AsyncDisposableStack();
-  await Promise.all([inject({ site, cluster, host, fault, notes }), delay(plan.duringMs)]);
+  const notes: string[] = [];
+  const scene = { site, cluster, host, fault, notes };
+  if (background !== undefined) await Promise.all([background(scene), delay(2 * warmUpMs)]);
+  const busySeconds = (): number => mainThreadSecondsOf([cluster.brokerPids.get(host) ?? Number.NaN]);
+  const [before, healthyMs, earlierSeconds] = [await cluster.changes(), monotonicMs(), busySeconds()];
+  await delay(plan.beforeMs);
+  const faultMs = monotonicMs();
+  const busyShare = (1_000 * (busySeconds() - earlierSeconds)) / (faultMs - healthyMs);
+  notes.push(`host ${host} at ${new Date().toISOString()}`);
+  await Promise.all([inject(scene), delay(plan.duringMs)]);
   const operations = await application.request<Operation[]>({ command: 'stop', timeoutMs: overtimeMs });
   const healedMs = monotonicMs();
   await fault.disposeAsync();
   const counts = Object.entries(await cluster.changes()).map(([name, count]) => [name, count - (before[name] ?? 0)]);
-  const measurement = { healthyMs, faultMs, healedMs, changes: Object.fromEntries(counts), notes, operations };
+  const measurement = {
+    healthyMs,
+    faultMs,
+    healedMs,
+    busyShare,
+    changes: Object.fromEntries(counts),
+    notes,
+    operations,
+  };
   writeFileSync(join(directory, 'measurement.txt'), JSON.stringify(measurement));
   const summary = [...notes, ...counts.map((pair) => pair.join(' +'))].join(', ');
   console.log(`  ${[...detailsOf(measurement), summary].join('\n  ')}`);
