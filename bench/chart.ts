@@ -1,6 +1,6 @@
 import { amountOf, type Comparison, medianOf } from './headlines.ts';
 
-const [width, left, barWidth, top, rowHeight] = [760, 16, 590, 44, 62];
+const [width, left, barWidth, top, rowHeight] = [860, 16, 690, 44, 62];
 
 /** The image has its own background, so it is readable even if the page's theme differs from that of the system. */
 const style = `text { font: 13px system-ui, sans-serif; fill: #1f2328 }

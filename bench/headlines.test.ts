@@ -9,23 +9,18 @@ test('the README repeats the published figures', () => {
   for (const headline of headlinesOf(page)) expect(read('README.md')).toContain(`| ${rowOf(headline).join(' | ')} |`);
 });
 
-test('the best and the worst result have a label in headlines.ts', () => {
-  for (const { name } of headlinesOf(page)) expect(name).not.toMatch(/: .*: /);
-});
-
-test('a high rate and a low cost are good, and only Kafka without syncs counts for the best result', () => {
+test.each([
+  ['acknowledged (records/s) | 90.2 (89.9–90.4) | 904,900 (795,100–951,200)', '90 records/s', 'acknowledged (A, gp3)'],
+  ['CPU per record (µs) | 50,000 | 5', '50,000 µs', 'CPU per record (A, gp3), from one run'],
+  ['longest write (s) | 500 | 0.05', '500 s', 'longest write (A, gp3), from one run'],
+  ['a new cost (things) | 3 | 0', '3.0 things', 'a new cost (A, gp3), from one run'],
+])('any figure can be the worst result: %s', (cells, naru, label) => {
   const section = `<!-- figures of other -->
-| Workload | Figure | Naru | Kafka 9 | Ratio | Kafka 9 with syncs | Ratio |
-|---|---|---|---|---|---|---|
-| A | acknowledged (records/s) | 9,049 (7,951–9,512) | 90.2 (89.9–90.4) | 100 | 9 | 1,000 |
-|  | CPU per record (µs) | 500 | 5 | 100 |  |  |
+| Workload | Figure | Naru, gp3 | Kafka 9, gp3 | Ratio |
+|---|---|---|---|---|
+| A | consumed (records/s) | 9,000,000 | 1 |  |
+|  | errors (/s) | 0 | 0 |  |
+|  | ${cells} |  |
 <!-- end of figures -->`;
-  expect(
-    headlinesOf(page + section)
-      .slice(-2)
-      .map(rowOf),
-  ).toEqual([
-    ["Naru's best result: A: acknowledged", '9,000 records/s (8,000–9,500)', '90 records/s'],
-    ["Naru's worst result: A: CPU per record, from one run", '500 µs', '5.0 µs'],
-  ]);
+  expect(rowOf(headlinesOf(page + section).at(-1)!).slice(0, 2)).toEqual([`Naru's worst result: ${label}`, naru]);
 });

@@ -14,8 +14,10 @@ export interface Comparison {
 
 const fullBatches = '100 partitions, batches of 16 KiB';
 const tenMinutes = '24 partitions, 5,000/s for ten minutes';
+const slowDisk = 'Syncs of one host take 300 ms longer';
 const chosen = [
   ['light', `${fullBatches}: acknowledged`, 'Write throughput on 100 partitions'],
+  ['light', '24 partitions, batches of 16 KiB: acknowledged', 'Write throughput on 24 partitions'],
   ['light', `${fullBatches}: memory of a broker`, 'Memory of a broker at full load'],
   ['sustained', `${tenMinutes}: p50`, 'Median write latency at 5,000 records/s'],
   ['sustained', `${tenMinutes}: p99`, 'p99 write latency at 5,000 records/s'],
@@ -25,21 +27,9 @@ const chosen = [
     'One host runs a tenth of the time: p50 of writes from 5 s on',
     'Median write latency while one host is starved',
   ],
-  [
-    'bad-host',
-    'Syncs of one host take 300 ms longer: p50 of writes from 5 s on',
-    'Median write latency while one disk is slow',
-  ],
+  ['bad-host', `${slowDisk}: p50 of writes from 5 s on`, 'Median write latency while one disk is slow'],
+  ['bad-host', `${slowDisk}: longest write`, 'Longest write when one disk becomes slow'],
 ] as const;
-/** The best and the worst result are a rate or a cost. Latencies of short runs mostly show the wait for a core. */
-const rankedUnits = ['records/s', 'µs'];
-/** A few transactions a second warm up Kafka's JVM too slowly, so this comparison would flatter Naru. */
-const unranked = 'commits';
-/** A measurement can make any row the best or the worst. The test of the README then asks for its label. */
-const rankedLabels: Readonly<Record<string, string>> = {
-  '100 partitions, batches of 1 KiB: CPU per record': 'CPU time to write a record without batching',
-  '24 partitions, replay of JSON: CPU per consumed record': 'CPU time to read an old record of 200 bytes',
-};
 
 export const medianOf = (cell: string): string => cell.replace(/ .*/, '');
 export const amountOf = (cell: string): number => Number(medianOf(cell).replaceAll(',', ''));
@@ -47,20 +37,25 @@ const isSynced = ({ peer }: Comparison): boolean => peer.includes('with syncs');
 
 export function headlinesOf(page: string): Comparison[] {
   const all = [...comparisonsIn(page)];
-  const rows = chosen.flatMap(([benchmark, name, label]) => {
+  const rows = chosen.flatMap(([benchmark, name, label], index) => {
     const found = all.filter((each) => each.benchmark === benchmark && each.name === name);
     if (found.length === 0) throw new Error(`the README needs '${name}' of '${benchmark}' beside Kafka`);
     return found.flatMap((each) => {
       if (!isSynced(each)) return headline(each, label);
-      return each.unit === 'records/s' ? headline(each, `${label}, if Kafka also syncs`) : [];
+      return index === 0 ? headline(each, `${label}, if Kafka also syncs`) : [];
     });
   });
-  const ranked = all
-    .filter((each) => rankedUnits.includes(each.unit) && !isSynced(each) && each.benchmark !== unranked)
-    .sort((a, b) => advantageOf(b) - advantageOf(a));
-  const extreme = (row: Comparison, rank: string): Comparison =>
-    headline(row, `Naru's ${rank} result: ${rankedLabels[row.name] ?? row.name}`);
-  return [...rows, extreme(ranked[0]!, 'best'), extreme(ranked.at(-1)!, 'worst')];
+  // Every figure takes part, because a choice among them could hide the worst.
+  const ranked = all.filter((each) => !Number.isNaN(advantageOf(each))).sort((a, b) => advantageOf(a) - advantageOf(b));
+  const worst = (row: Comparison, kind: string): Comparison => headline(row, `Naru's worst ${kind}: ${labelOf(row)}`);
+  return [...rows, worst(ranked.find(({ unit }) => unit === 'µs')!, 'CPU time'), worst(ranked[0]!, 'result')];
+}
+
+/** A measurement can make any row the worst, so its label is derived from the page. */
+function labelOf({ name, peer }: Comparison): string {
+  const [workload, figure] = name.split(': ');
+  const variant = peer.replace(/^Kafka [\d.]+/, '').replace(' with syncs', ', Kafka with syncs');
+  return `${figure} (${workload}${variant})`;
 }
 
 /** The cells of a row in the README. */
@@ -72,7 +67,9 @@ export function rowOf({ name, naru, kafka, unit }: Comparison): string[] {
 function headline(row: Comparison, label: string): Comparison {
   const { format } = new Intl.NumberFormat('en-US', { minimumSignificantDigits: 2, maximumSignificantDigits: 2 });
   const rounded = (cell: string): string =>
-    cell.replace(/[\d,.]+/g, (amount) => format(amountOf(amount))).replace(/ \((.+)–\1\)/, '');
+    cell
+      .replace(/[\d,.]+/g, (amount) => (amountOf(amount) < 0.1 ? amount : format(amountOf(amount))))
+      .replace(/ \((.+)–\1\)/, '');
   const isOneRun = [row.naru, row.kafka].some((cell) => cell === medianOf(cell));
   return {
     ...row,
