@@ -21,7 +21,7 @@ export class KeyList {
 const ofJava = `
   allow.auto.create.topics auto.include.jmx.reporter bootstrap.resolve.timeout.ms buffer.memory.allocation.strategy
   client.dns.lookup compression.lz4.level config.providers.* connections.max.idle.ms default.list.* enable.metrics.push
-  internal.* metadata.cluster.check.enable metadata.max.idle.ms metadata.recovery.* metric.reporters metrics.*
+  internal.* metadata.max.idle.ms metadata.recovery.* metric.reporters metrics.*
   partitioner.availability.timeout.ms receive.buffer.bytes security.providers send.buffer.bytes
   share.* socket.connection.setup.timeout.max.ms
   sasl.kerberos.* sasl.login.* sasl.oauthbearer.allow.* sasl.oauthbearer.assertion.* sasl.oauthbearer.clock.*

@@ -98,7 +98,9 @@ class ClientSession implements CoordinatorSession {
     this.#lastZxid = this.#known.generation;
     this.#witnessedZxid = options.witnessedZxid;
     if (options.watchesElections) {
-      this.#elections = new ElectionWatch(this.#rpc, runtime.timers, (election) => this.#onElected(election));
+      this.#elections = new ElectionWatch(this.#rpc, runtime.timers, this.#known, (election) =>
+        this.#onElected(election),
+      );
     }
     this.#ended.signal.addEventListener('abort', () => {
       this.#elections?.stop();
@@ -257,6 +259,7 @@ class ClientSession implements CoordinatorSession {
       lastTerm: this.#lastTerm,
       witnessedZxid: this.#witnessedZxid,
       generation: this.#known.generation || undefined,
+      treeId: this.#known.clusterId,
       unreachableLeaderId: this.#servers.unreachableLeaderId,
     };
     const attemptMs = Math.min(attemptMsMax, Math.ceil(this.#timeoutMs / 3));

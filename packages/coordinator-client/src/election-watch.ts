@@ -1,5 +1,6 @@
 import { coordinatorMethods, type Rpc, type RpcChannel, type coordinator as wire } from '@naru/rpc';
 import { backoffMs, sleep, type Timers } from '@naru/runtime';
+import type { KnownQuorum } from './known-quorum.ts';
 import { isAddress, parseAddress } from './server-list.ts';
 
 /** Each request is renewed after this time, which reveals a connection that a restarted host has forgotten. */
@@ -17,14 +18,16 @@ export type Election = Pick<wire.StatusResponse, 'term' | 'leaderId' | 'leaderAd
 export class ElectionWatch {
   readonly #rpc: Rpc;
   readonly #timers: Timers;
+  readonly #known: KnownQuorum;
   readonly #onElected: (election: Election) => void;
   readonly #members = new Map<string, AbortController>();
   /** The term of the session's leader, or of a later election that has been reported. */
   #term = 0;
 
-  constructor(rpc: Rpc, timers: Timers, onElected: (election: Election) => void) {
+  constructor(rpc: Rpc, timers: Timers, known: KnownQuorum, onElected: (election: Election) => void) {
     this.#rpc = rpc;
     this.#timers = timers;
+    this.#known = known;
     this.#onElected = onElected;
   }
 
@@ -58,6 +61,7 @@ export class ElectionWatch {
         const afterTerm = Math.max(this.#term, reportedTerm);
         const options = { timeoutMs: waitMs + responseMsMax, signal };
         const status = await channel.call(coordinatorMethods.status, { election: { afterTerm, waitMs } }, options);
+        if (this.#isOtherNode(address, status)) throw new Error(`${address} leads to another coordinator`);
         failures = 0;
         if (status.term > afterTerm && isAddress(status.leaderAddress)) {
           reportedTerm = status.term;
@@ -71,6 +75,12 @@ export class ElectionWatch {
       }
     }
     await channel?.close();
+  }
+
+  #isOtherNode(address: string, { treeId, nodeId, members }: wire.StatusResponse): boolean {
+    if (treeId !== undefined && treeId !== (this.#known.clusterId ?? treeId)) return true;
+    const own = members.find(({ id }) => id === nodeId)?.clientAddress ?? address;
+    return own !== address && this.#members.has(own);
   }
 
   #report(status: wire.StatusResponse): void {

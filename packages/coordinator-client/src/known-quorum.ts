@@ -12,6 +12,8 @@ export interface QuorumView {
 export class KnownQuorum implements QuorumView {
   generation = 0;
   addresses: readonly string[] = [];
+  /** Once it is set, a coordinator of another cluster counts as unreachable, and cannot expire the session. */
+  clusterId: string | undefined;
   onChange: (() => void) | undefined;
 
   learn({ generation, addresses }: QuorumView): void {

@@ -10,6 +10,7 @@ export * from './messages/index.ts';
 export * from './protocol-error.ts';
 export { Reader } from './reader.ts';
 export { errorCodesOf } from './response-errors.ts';
+export { RoleDenials } from './role-denials.ts';
 export * from './sasl/jaas.ts';
 export * from './sasl/oauth-bearer.ts';
 export * from './sasl/plain.ts';

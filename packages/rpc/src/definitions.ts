@@ -11,6 +11,7 @@ import { SharesDefinition } from './generated/naru/broker/v1/shares.ts';
 import { TransactionsDefinition } from './generated/naru/broker/v1/transactions.ts';
 import { CoordinatorDefinition } from './generated/naru/coordinator/v1/coordinator.ts';
 import { QuorumDefinition } from './generated/naru/coordinator/v1/quorum.ts';
+import { IdentityDefinition } from './generated/naru/rpc/v1/identity.ts';
 import type { Method, StreamMethod, UnaryMethod } from './method.ts';
 
 interface MethodDefinition {
@@ -86,3 +87,5 @@ export const permissionMethods = /* @__PURE__ */ methodsOf(PermissionsDefinition
 export const coordinatorMethods = /* @__PURE__ */ methodsOf(CoordinatorDefinition);
 /** Messages between coordinators. */
 export const quorumMethods = /* @__PURE__ */ methodsOf(QuorumDefinition);
+/** Requests to every node. */
+export const identityMethods = /* @__PURE__ */ methodsOf(IdentityDefinition);

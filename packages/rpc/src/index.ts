@@ -6,6 +6,7 @@ export { encodeInSteps, splitMessage } from './codec/stepwise.ts';
 export { createRpc, createRpcWith, type Transport } from './create-rpc.ts';
 export * from './definitions.ts';
 export { withReflection } from './grpc-js/reflection.ts';
+export * from './identity.ts';
 export * from './messages.ts';
 export * from './method.ts';
 export * from './rpc.ts';

@@ -22,9 +22,15 @@ async function setUp() {
       hosts.map((host) => ({ host, port: 1 })),
       signal,
     );
+  const open = async (): Promise<{ isOpen: boolean }> => {
+    const state = { isOpen: true };
+    const connection = await sim.complete(runtime.network.connect({ host: 'pod', port: 1 }));
+    connection.handle({ onData: () => {}, onClose: () => Object.assign(state, { isOpen: false }) });
+    return state;
+  };
   const { dns } = sim.network;
   dns.aliases.set('pod', 'a');
-  return { sim, dns, connect, resolveAhead };
+  return { sim, runtime, dns, connect, open, resolveAhead };
 }
 
 test('attempts share a slow lookup, name it, and keep its late result', async () => {
@@ -56,6 +62,44 @@ test.each([0, 20, 400])('a changed address is used as soon as a lookup of %d ms 
   dns.delayMs = delayMs;
   if (delayMs > 100) sim.network.isolate('a');
   expect(await connect('pod')).toEqual(['b', delayMs > 100 ? delayMs : 0]);
+});
+
+test.each([
+  ['a', true],
+  ['b', false],
+  ['nothing', false],
+])('if the next response is %s, a connection to the remembered address stays open: %s', async (address, isOpen) => {
+  const { sim, dns, open } = await setUp();
+  const confirmed = await open();
+  dns.loss = 1;
+  const duringOutage = await open();
+  await sim.runFor(11_000);
+  Object.assign(dns, { loss: 0, delayMs: 100 }).aliases.set('pod', address);
+  const early = await open();
+  await sim.runFor(100);
+  expect([confirmed, duringOutage, early]).toEqual([{ isOpen: true }, { isOpen }, { isOpen }]);
+});
+
+test('a slow resolver that returns another address each time closes only the first connection', async () => {
+  const { sim, dns, open } = await setUp();
+  await open();
+  dns.delayMs = 100;
+  const connections = [];
+  for (const address of ['b', 'c', 'a']) {
+    dns.aliases.set('pod', address);
+    connections.push(await open());
+    await sim.runFor(1_000);
+  }
+  expect(connections.map(({ isOpen }) => isOpen)).toEqual([false, true, true]);
+});
+
+test('a failed TLS handshake is final only at a confirmed address', async () => {
+  const { sim, runtime, dns } = await setUp();
+  const connect = (): Promise<unknown> =>
+    sim.complete(runtime.network.connect({ host: 'a', port: 1 }, { tls: () => ({}) }));
+  await expect(connect()).rejects.toMatchObject({ code: 'tls' });
+  dns.delayMs = 100;
+  await expect(connect()).rejects.toMatchObject({ code: 'unreachable' });
 });
 
 test('the address of a removed name is not used', async () => {

@@ -11,11 +11,28 @@ export const namesMax = 1_024;
 const slowMs = 1_000;
 /** The age at which `resolveAhead` repeats a lookup. */
 const repeatAfterMs = { known: 30_000, unknown: 2_000 } as const;
+/**
+ * A response that has closed connections is not questioned for this time. Otherwise, a slow resolver that returns
+ * another address each time would close every connection.
+ */
+const trustedMs = 5_000;
+
+/** A connection to a remembered address. */
+export interface Unconfirmed {
+  readonly address: string;
+  isOpen(): boolean;
+  close(): void;
+}
 
 export interface HostName {
   readonly host: string;
   /** The last known addresses. */
   addresses: readonly string[] | undefined;
+  /** The time at which a lookup has last returned addresses. */
+  resolvedMs: number;
+  /** The next response confirms or closes these connections. */
+  unconfirmed: Unconfirmed[];
+  trustedUntilMs: number;
   /** The failure of the last lookup. */
   error: Error | undefined;
   /** The time at which the current lookup was requested; undefined if there is none. */
@@ -58,10 +75,12 @@ export class NameCache {
     return name;
   }
 
-  resolveAhead(host: string, signal?: AbortSignal): void {
+  resolveAhead(host: string, signal?: AbortSignal, ageMsMax = Number.POSITIVE_INFINITY): void {
     const name = this.#use(host);
-    const dueMs = name.endedMs + repeatAfterMs[name.addresses === undefined ? 'unknown' : 'known'];
-    const isDue = name.requestedMs === undefined && this.#clock.monotonicMs() >= dueMs;
+    const nowMs = this.#clock.monotonicMs();
+    const isKnown = name.addresses !== undefined && nowMs - name.resolvedMs <= ageMsMax;
+    const pauseMs = Math.min(ageMsMax, repeatAfterMs[isKnown ? 'known' : 'unknown']);
+    const isDue = name.requestedMs === undefined && nowMs - name.endedMs > pauseMs;
     if (isDue || this.#queue.get(name) !== undefined) this.#enqueue(name, signal);
   }
 
@@ -69,6 +88,9 @@ export class NameCache {
     const name = this.#names.get(host) ?? {
       host,
       addresses: undefined,
+      resolvedMs: Number.NEGATIVE_INFINITY,
+      unconfirmed: [],
+      trustedUntilMs: Number.NEGATIVE_INFINITY,
       error: undefined,
       requestedMs: undefined,
       endedMs: Number.NEGATIVE_INFINITY,
@@ -115,11 +137,21 @@ export class NameCache {
       // A name that has only waited for a thread, or has lost one query, must not queue behind the stuck ones.
       name.isStuck = isSlow && 'message' in result;
       name.error = 'message' in result ? result : undefined;
-      if (!('message' in result)) name.addresses = result;
+      if (!('message' in result)) replaceAddresses(name, result);
       // The address of a removed name may belong to another host now. Some resolvers give a timeout the same code.
-      else if (result.code === 'ENOTFOUND' && !isSlow) name.addresses = undefined;
+      else if (result.code === 'ENOTFOUND' && !isSlow) replaceAddresses(name, undefined);
       for (const waiter of [...name.waiters]) waiter();
       onEnd();
     });
+  }
+}
+
+function replaceAddresses(name: HostName, addresses: readonly string[] | undefined): void {
+  name.addresses = addresses;
+  if (addresses !== undefined) name.resolvedMs = name.endedMs;
+  for (const connection of name.unconfirmed.splice(0)) {
+    if (addresses?.includes(connection.address) || !connection.isOpen()) continue;
+    name.trustedUntilMs = name.endedMs + trustedMs;
+    connection.close();
   }
 }

@@ -45,7 +45,17 @@ export type OnHandshake = (remote: Address) => HandshakeEnd | undefined | Promis
 
 export type HandshakeEnd = (error: NetworkError | undefined) => void;
 
-export interface NetworkConnectOptions {
+/** When a connection may use the address that an earlier lookup of its host name has returned. */
+export interface RememberedAddressOptions {
+  /** An address from an older lookup is not used; default: no limit. */
+  readonly addressAgeMsMax?: number | undefined;
+  /** The time that the current lookup is given first; default 50. */
+  readonly lookupWaitMs?: number | undefined;
+  /** Called if the connection was made to such an address. */
+  readonly onRemembered?: (() => void) | undefined;
+}
+
+export interface NetworkConnectOptions extends RememberedAddressOptions {
   readonly timeoutMs?: number | undefined;
   readonly tls?: TlsSource | undefined;
 }

@@ -22,9 +22,9 @@ export interface Runtime extends ObjectStoreAccess {
   /**
    * Looks up the host names of peers in the background, so that `network.connect` does not wait for the DNS when a
    * failover needs one of them. It can be called often, because it repeats only old lookups. The signal withdraws the
-   * lookups that have not begun.
+   * lookups that have not begun. One that has begun delays the exit of the process.
    */
-  readonly resolveAhead?: (peers: Iterable<Address>, signal?: AbortSignal) => void;
+  readonly resolveAhead?: (peers: Iterable<Address>, signal?: AbortSignal, addressAgeMsMax?: number) => void;
   /** Equal for all processes that share a kernel, and with it a wall clock. Read it with `hostIdOf`. */
   readonly machineId?: string | undefined;
   /** Read it with `workersOf`, which runs tasks on the event loop if it is absent. */

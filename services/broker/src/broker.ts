@@ -7,7 +7,7 @@ import {
   type Notice,
   silentLogger,
 } from '@naru/observability';
-import { createRpc, type Rpc } from '@naru/rpc';
+import type { Rpc } from '@naru/rpc';
 import type { Address, Runtime } from '@naru/runtime';
 import type { ProcessLoad } from '@naru/service-process';
 import type { BrokerConfig } from './config/broker-config.ts';
@@ -28,6 +28,7 @@ import type { MaintenanceMode } from './operations/maintenance.ts';
 import { CheckedClock } from './replication/checked-clock.ts';
 import type { ReplicaManager } from './replication/replica-manager.ts';
 import { returnConsumers } from './replication/return-consumers.ts';
+import { verifiedRpc } from './replication/verified-rpc.ts';
 import { leaveGracefully } from './requests/admin/controlled-shutdown.ts';
 import type { ScheduleCoordinator } from './schedules/schedule-coordinator.ts';
 import type { ShareLeader } from './shares/share-leader.ts';
@@ -161,10 +162,9 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   const logs = await openStorage(context, disk, { clusterId, sessions });
   const { listeners, addresses, endpoints, logins } = await bindPorts(context, tls, links.gate);
 
-  const rpc = createRpc(links.runtime, {
-    onError: (error, path) => logger.error({ err: error, path }, 'unexpected error in a request'),
-  });
   const cluster = prepareMembership(context, { sessions, clusterId, endpoints, logs });
+  const interBrokerListener = config.listening.interBroker;
+  const rpc = verifiedRpc(links.runtime, cluster.publisher, { clusterId, brokerId, interBrokerListener, logger });
   const replication = replicate(context, cluster, logs, rpc);
   const probe = shareReadiness(context, cluster, replication, watchFaults(context, cluster, replication, disk, rpc));
   limitReplicaWait(context, cluster);

@@ -3,9 +3,11 @@ import type { Runtime } from '@naru/runtime';
 import { createClientRuntime } from '@naru/runtime/node';
 import { Admin } from './admin/admin.ts';
 import { parseBootstrapServers } from './cluster/addresses.ts';
+import { type ClientMemory, emptyMemory } from './cluster/client-memory.ts';
 import { Cluster } from './cluster/cluster.ts';
 import type { KnownProtocols } from './cluster/transport.ts';
 import {
+  type CommonConfig,
   type CommonConfigInput,
   type ConsumerConfig,
   type ConsumerConfigInput,
@@ -94,6 +96,7 @@ export class Client {
   readonly #protocols: KnownProtocols = new Map();
   readonly #open = new Set<{ close(options?: CloseOptions): Promise<void> }>();
   /** Writes the records that consumers could not process; created when it is first needed. */
+  #memory: ClientMemory | undefined;
   #deadLetters: Producer | undefined;
   #isClosing = false;
   #isClosed = false;
@@ -131,7 +134,7 @@ export class Client {
     const settings = this.#used('producer', partitioner === chosen ? given : { ...given, partitioner: chosen });
     const config = parseProducerConfig(this.#settings, settings);
     this.#review.log('producer', settings, this.#settings);
-    const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
+    const cluster = this.#cluster(config);
     const keySerializer = having('serialize', key) ?? serdeOf<K>('key.serializer', config['key.serializer']);
     const valueSerializer = having('serialize', value) ?? serdeOf<V>('value.serializer', config['value.serializer']);
     const parts = { keySerializer, valueSerializer, partitioner, hasBatchSize: hasBatchSize(this.#settings, settings) };
@@ -155,7 +158,7 @@ export class Client {
     this.#review.log('consumer', settings, this.#settings);
     const strategy = this.#review.availableAssignors(parsed['partition.assignment.strategy'], assignors);
     const config = { ...parsed, 'partition.assignment.strategy': strategy };
-    const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
+    const cluster = this.#cluster(config);
     const deadLetterTo = (topic: string): DeadLetterWriter<K, V> => {
       this.#deadLetters ??= this.producer(deadLetterSettings);
       deserializers.keepBytes();
@@ -181,7 +184,7 @@ export class Client {
     const settings = this.#used('consumer', given);
     const config = parseWorkerConfig(this.#settings, settings);
     this.#review.log('consumer', settings, this.#settings);
-    const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
+    const cluster = this.#cluster(config);
     const deserializers = this.#deserializers({ key, value }, config, 'fail');
     const producers: Producer[] = [];
     const writerTo = (topic: string, own: ProducerConfigInput): DeadLetterWriter<unknown, unknown> => {
@@ -208,20 +211,20 @@ export class Client {
     const settings = this.#used('admin', options);
     const config = parseAdminConfig(this.#settings, settings);
     this.#review.log('admin', settings, this.#settings);
-    const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
+    const cluster = this.#cluster(config);
     return this.#opened(new Admin(cluster), cluster);
   }
 
   /** Creates a reader of undecoded batches. @internal */
   batchFetcher(): BatchFetcher {
-    const cluster = new Cluster(this.#runtime, parseAdminConfig(this.#settings, {}), this.#logger, this.#protocols);
+    const cluster = this.#cluster(parseAdminConfig(this.#settings, {}));
     return this.#opened(new BatchFetcher(cluster), cluster);
   }
 
   /** Creates a member of a group that does not consume. It has the group settings of a consumer. @internal */
   groupMember(settings: ConsumerConfigInput, options: CustomMemberOptions): CustomMember {
     const config = parseConsumerConfig(this.#settings, settings);
-    const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
+    const cluster = this.#cluster(config);
     return this.#opened(new CustomMember(cluster, config, options), cluster);
   }
 
@@ -263,6 +266,11 @@ export class Client {
 
   #used<T extends object>(kind: ClientKind | undefined, settings: T): T {
     return this.#isTool ? this.#review.forTool(kind, settings) : settings;
+  }
+
+  #cluster(config: CommonConfig): Cluster {
+    if (this.#open.size === 0) this.#memory = emptyMemory(this.#runtime.clock.monotonicMs());
+    return new Cluster(this.#runtime, config, this.#logger, this.#protocols, this.#memory);
   }
 
   #opened<Part extends { close(options?: CloseOptions): Promise<void> }>(part: Part, cluster: Cluster): Part {

@@ -67,6 +67,11 @@ const commonSettings = {
     doc: 'Time limit for one connection attempt; the first attempt after a success is limited to 3 s',
   },
   'metadata.max.age.ms': { type: 'long', default: 300_000, min: 0, doc: 'Metadata older than this is fetched again' },
+  'metadata.cluster.check.enable': {
+    type: 'boolean',
+    default: true,
+    doc: 'Each connection verifies the ids of its cluster and broker; disable it behind a proxy that changes these ids',
+  },
   'security.protocol': {
     type: 'string',
     oneOf: ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'],

@@ -9,7 +9,7 @@ import {
   silentLogger,
 } from '@naru/observability';
 import { version } from '@naru/observability/version';
-import { createRpcWith, type RpcServer, type coordinator as wire, withReflection } from '@naru/rpc';
+import { createRpcWith, identityService, type RpcServer, type coordinator as wire, withReflection } from '@naru/rpc';
 import { type Address, bufferBytes, formatAddress, hostIdOf, type Runtime } from '@naru/runtime';
 import type { ProcessLoad } from '@naru/service-process';
 import { CoordinatorHealth } from './coordinator-conditions.ts';
@@ -318,6 +318,7 @@ function sessionServices(
 function serveClients(runtime: Runtime, { config, security }: Secured, services: ClientServices): Promise<RpcServer> {
   const address = { host: config['listen.host'], port: config['client.port'] };
   const options = { ...security.listening, messageBytesMax: requestBytesMax };
-  const bindings = withReflection(coordinatorService(services, version));
+  const identity = identityService(() => ({ kind: 'coordinator', nodeId: config['node.id'] }));
+  const bindings = [...withReflection(coordinatorService(services, version)), identity];
   return createRpcWith(config['coordinator.transport'], runtime).serve(address, bindings, options);
 }

@@ -179,7 +179,9 @@ test('a working quorum, a snapshot of another cluster and a damaged snapshot are
   await cluster.restartCoordinator(2);
   await cluster.sim.runFor(5_000);
   expect(cluster.coordinators[1]?.tree().get('/recovery')).toBeUndefined();
-  expect(cluster.failures[0]?.message).toContain('the coordinators were restored as cluster');
+  expect(JSON.stringify(cluster.broker(1).conditions)).toContain('a coordinator of another cluster');
+  cluster.crashBroker(1);
+  await expect(cluster.restartBroker(1)).rejects.toThrow('the coordinators were restored as cluster');
 
   const bytes = encodeSnapshotFile(foreign);
   for (let at = 0; at < bytes.length; at++) {

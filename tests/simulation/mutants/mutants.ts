@@ -1,4 +1,5 @@
 import { UsageError } from '../../harness/command-line.ts';
+import { addressMutants } from './address-mutants.ts';
 import { backupMutants } from './backup-mutants.ts';
 import { coordinatorMutants } from './coordinator-mutants.ts';
 import { directoryMutants } from './directory-mutants.ts';
@@ -420,6 +421,7 @@ export const mutants: readonly Mutant[] = [
   ...shareMutants,
   ...scheduleMutants,
   ...workerMutants,
+  ...addressMutants,
   ...backupMutants,
 ];
 

@@ -126,6 +126,24 @@ function lose(scene: Scene, isRequest: boolean): boolean {
   return true;
 }
 
+/** The DNS either returns the former addresses for a while, or is so slow that the remembered ones are used. */
+function exchangeAddresses({ world, random, durationMs, report }: Scene): boolean {
+  const { network } = world.sim;
+  const hosts = pick([brokerHosts(world), coordinatorHosts(world), world.serverHosts], random).filter(() =>
+    random.chance(0.8),
+  );
+  if (hosts.length < 2) return false;
+  network.rotateAddresses(hosts);
+  network.dns.delayMs = pick([0, 0, 100, 400], random);
+  if (network.dns.delayMs > 0) network.publishAddresses();
+  world.sim.at(durationMs, () => {
+    network.publishAddresses();
+    network.dns.delayMs = 0;
+  });
+  report(`${hosts.join(' ')} with lookups of ${network.dns.delayMs} ms`);
+  return true;
+}
+
 function memberThatRuns(group: GroupMembers | undefined, random: SeededRandom): GroupMember | undefined {
   const members = group?.members.filter(({ isRunning, node }) => isRunning && !node.paused) ?? [];
   return members.length === 0 ? undefined : pick(members, random);
@@ -164,6 +182,7 @@ export const actions: Readonly<Record<PlainKind, Action>> = {
     report(`${a} ${b}`);
     return true;
   },
+  'exchange-addresses': exchangeAddresses,
   'reset-connections': (scene) => {
     const [a, b] = twoHosts(scene);
     const count = scene.random.chance(0.5)

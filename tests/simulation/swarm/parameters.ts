@@ -4,6 +4,7 @@ import { type LayoutName, layoutNames, layouts } from '../layouts.ts';
 import { drawQueue, type QueueParameters, queueSeedsBase, queueSettings } from '../queues/parameters.ts';
 import {
   ambushWeathers,
+  drawAddressFaults,
   drawBackupFaults,
   drawHostFaults,
   drawQueueFaults,
@@ -204,6 +205,7 @@ function drawClusterWithSlowHosts(seed: number): Parameters {
   const keptShare = pick([0.3, 0.5, 1], random);
   const kept = cluster.faults.filter(() => random.chance(keptShare)).map((fault, id) => ({ ...fault, id }));
   const faults = [...kept, ...drawSlowFaults(random, kept.length, cluster.faultsMs)];
+  faults.push(...drawAddressFaults(random, faults.length, cluster.faultsMs));
   return { ...cluster, brokerSettings, faults: faults.sort((a, b) => a.atMs - b.atMs) };
 }
 

@@ -115,6 +115,9 @@ export type HostKind = (typeof hostKinds)[number];
 export const slowKinds = ['host-slow-disk', 'host-hung-disk', 'host-starved', 'host-lossy', 'host-delayed'] as const;
 export type SlowKind = (typeof slowKinds)[number];
 
+/** Nodes exchange their addresses in half of the same runs. */
+export const addressKind = 'exchange-addresses';
+
 /** In some runs, one of these faults is injected alone after the recovery and never ends (`lasting-fault.ts`). */
 export const lastingKinds = ['lasting-cut-of-leader', 'lasting-cut-of-quorum-leader', 'lasting-full-disk'] as const;
 export type LastingKind = (typeof lastingKinds)[number];
@@ -141,6 +144,7 @@ export type FaultKind =
   | BackupKind
   | HostKind
   | SlowKind
+  | typeof addressKind
   | AmbushKind;
 
 export interface Fault {
@@ -322,6 +326,14 @@ export function drawSlowFaults(random: SeededRandom, firstId: number, faultsMs: 
     const atMs = random.nextInt(faultsMs - 2_000);
     const durationMs = Math.min(1_000 + random.nextInt(7_000), faultsMs - atMs - 1);
     return { id: firstId + index, kind: kinds[random.nextInt(kinds.length)] as FaultKind, atMs, durationMs };
+  });
+}
+
+/** The duration is the time for which the DNS is outdated or slow. */
+export function drawAddressFaults(random: SeededRandom, firstId: number, faultsMs: number): readonly Fault[] {
+  return Array.from({ length: random.chance(0.5) ? 0 : 1 + random.nextInt(3) }, (_, index) => {
+    const atMs = random.nextInt(faultsMs - 2_000);
+    return { id: firstId + index, kind: addressKind, atMs, durationMs: 1 + random.nextInt(1_999) };
   });
 }
 

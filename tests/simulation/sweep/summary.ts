@@ -6,6 +6,7 @@ import { type RunsWithTransactions, reminderSeedsBase, slowSeedsBase } from '../
 import type { RunReport } from '../swarm/run.ts';
 import {
   addedKinds,
+  addressKind,
   ambushKinds,
   backupKinds,
   faultKinds,
@@ -88,7 +89,7 @@ export function vacuityOf(
     ...(queueRuns < sweepMin ? [] : [...outcomesOfJobs, ...queueKinds]),
     ...(backupRuns < sweepMin ? [] : [...backupCounts, ...backupKinds]),
     ...(reminderRuns < sweepMin ? [] : reminderKinds),
-    ...(slowRuns < sweepMin ? [] : [...slowKinds, 'setAside']),
+    ...(slowRuns < sweepMin ? [] : [...slowKinds, addressKind, 'setAside']),
     ...(otherRuns < sweepMin ? [] : mustHappen),
     ...(otherRuns < allFaultsMin ? [] : [...mustHappenToo, ...allFaults]),
     ...(otherRuns < allFaultsMin || runs === 'some' ? [] : hostKinds),

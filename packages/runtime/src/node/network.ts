@@ -51,8 +51,8 @@ const names = new NameCache(nodeClock, (host, onResult) => {
   }
 });
 
-export function resolveAhead(peers: Iterable<Address>, signal?: AbortSignal): void {
-  for (const { host } of peers) if (isName(host)) names.resolveAhead(host, signal);
+export function resolveAhead(peers: Iterable<Address>, signal?: AbortSignal, addressAgeMsMax?: number): void {
+  for (const { host } of peers) if (isName(host)) names.resolveAhead(host, signal, addressAgeMsMax);
 }
 
 function isName(host: string): boolean {
@@ -120,12 +120,16 @@ function connect(address: Address, options: NetworkConnectOptions = {}): Promise
   const timeoutMs = options.timeoutMs ?? connectTimeoutMsDefault;
   if (!isName(address.host)) return dial(address, options, timeoutMs);
   return connectByName(names.refresh(address.host), {
+    ...options,
     clock: nodeClock,
     timers: nodeTimers,
     timeoutMs,
-    dial: (addresses, leftMs, signal) => {
+    dial: async (addresses, leftMs, signal) => {
       const found = addresses.map((one) => ({ address: one, family: isIP(one) }));
-      return dial(address, options, leftMs, (_host, _options, callback) => nextTick(callback, null, found), signal);
+      const lookup: LookupFunction = (_host, _options, callback) => nextTick(callback, null, found);
+      const connection = await dial(address, options, leftMs, lookup, signal);
+      const { socket, remote } = connection;
+      return { connection, address: remote.host, isOpen: () => !socket.destroyed, close: () => socket.destroy() };
     },
     errorOf: (cause) => toNetworkError(cause, 'cannot connect to', address),
   });
@@ -138,7 +142,7 @@ function dial(
   leftMs: number,
   lookup?: LookupFunction,
   signal?: AbortSignal,
-): Promise<Connection> {
+): Promise<NodeConnection> {
   const waitMs = timeoutMs ?? connectTimeoutMsDefault;
   return new Promise((resolve, reject) => {
     // For a host name with several addresses, each attempt except the last is allowed a third of the timeout instead of

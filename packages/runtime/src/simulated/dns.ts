@@ -7,7 +7,7 @@ const queryTimeoutMs = 5_000;
 const queriesMax = 2;
 const threadsCount = 2;
 
-/** The resolver of all hosts. The address of a host is its name. Without faults, a lookup takes no time. */
+/** The resolver of all hosts. At first, the address of a host is its name. Without faults, a lookup takes no time. */
 export class SimulatedDns {
   /** The time of each response. */
   delayMs = 0;
@@ -15,7 +15,7 @@ export class SimulatedDns {
   loss = 0;
   /** The names whose queries are all lost. */
   readonly stuck = new Set<string>();
-  /** Further names, with the host to which each one points. */
+  /** The names that point to another address, with that address. */
   readonly aliases = new Map<string, string>();
   lookupsCount = 0;
   readonly #random: SeededRandom;

@@ -62,6 +62,8 @@ export class SimulatedNetwork {
   readonly #random: SeededRandom;
   readonly #delay: Delay;
   readonly #hosts = new Map<string, Host>();
+  /** The hosts that have taken the address of another host, by that address. */
+  readonly #owners = new Map<string, string>();
   readonly #links = new Map<string, Link>();
   readonly #connections = new Set<SimulatedConnection>();
 
@@ -118,6 +120,22 @@ export class SimulatedNetwork {
     return Math.ceil(count / 2);
   }
 
+  /**
+   * Gives each host the address of the next one, and the last host that of the first, as after a restart of containers.
+   * Their connections break. The DNS returns the former addresses until `publishAddresses`.
+   */
+  rotateAddresses(hosts: readonly string[]): void {
+    const addresses = hosts.map((host) => [...this.#owners].find(([, owner]) => owner === host)?.[0] ?? host);
+    for (const [index, host] of hosts.entries()) {
+      this.#owners.set(addresses[(index + 1) % hosts.length] as string, host);
+      this.resetConnections(host);
+    }
+  }
+
+  publishAddresses(): void {
+    for (const [address, host] of this.#owners) this.dns.aliases.set(host, address);
+  }
+
   /** @internal */
   addHost(name: string): void {
     this.#hosts.set(name, { name, ports: new Map(), nextPort: ephemeralPortMin, powered: true, orphans: [] });
@@ -138,15 +156,20 @@ export class SimulatedNetwork {
         if (!process.alive || isOwnName(address.host))
           return this.#connect(process, address, options, process.host, timeoutMs);
         return connectByName(names.refresh(address.host), {
+          ...options,
           ...time,
           timeoutMs,
-          dial: ([host], leftMs) => this.#connect(process, address, options, host as string, leftMs),
+          dial: async ([first = ''], leftMs) => {
+            const connection = await this.#connect(process, address, options, this.#owners.get(first) ?? first, leftMs);
+            const isOpen = (): boolean => this.#connections.has(connection);
+            return { connection, address: first, isOpen, close: () => connection.destroy() };
+          },
           errorOf: ({ message }) => networkError('unreachable', address, message),
         });
       },
     };
-    const resolveAhead = (peers: Iterable<Address>, signal?: AbortSignal): void => {
-      for (const { host } of peers) if (process.alive && !isOwnName(host)) names.resolveAhead(host, signal);
+    const resolveAhead = (peers: Iterable<Address>, signal?: AbortSignal, ageMsMax?: number): void => {
+      for (const { host } of peers) if (process.alive && !isOwnName(host)) names.resolveAhead(host, signal, ageMsMax);
     };
     return { network, resolveAhead };
   }
@@ -202,7 +225,7 @@ export class SimulatedNetwork {
     options: NetworkConnectOptions,
     host: string,
     leftMs: number,
-  ): Promise<Connection> {
+  ): Promise<SimulatedConnection> {
     const { timeoutMs = connectTimeoutMsDefault, tls } = options;
     return new Promise((resolve, reject) => {
       if (!process.alive) return;

@@ -1,4 +1,4 @@
-import { type Admit, brokerMethods, RpcError } from '@naru/rpc';
+import { type Admit, brokerMethods, identityMethods, RpcError } from '@naru/rpc';
 import { type Clock, type Connection, HandshakeQueue, longWorkOf, type Timers } from '@naru/runtime';
 import type { ClientSession } from '../security/caller.ts';
 import { type AuthenticationRules, Authenticator } from '../security/sasl/authenticator.ts';
@@ -90,12 +90,13 @@ export function requireAuthentication(
   };
 }
 
-/** Rejects all gRPC calls except Authenticate while the client has yet to authenticate. */
+/** Rejects all gRPC calls except Verify and Authenticate while the client has yet to authenticate. */
 export function admitAuthenticated(session: ClientSession): Admit | undefined {
   const { login, listener } = session;
   if (login === undefined) return undefined;
   return (path) => {
-    if (path === brokerMethods.authenticate.path) return login.rules.receivedBytesMax;
+    if (path === brokerMethods.authenticate.path || path === identityMethods.verify.path)
+      return login.rules.receivedBytesMax;
     if (!login.isDue) return Number.POSITIVE_INFINITY;
     checkGrpcSession(session);
     const mechanisms = [...login.rules.mechanisms.keys()].join(', ');

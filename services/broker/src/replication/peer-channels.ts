@@ -1,3 +1,4 @@
+import { RoleDenials } from '@naru/kafka-protocol';
 import {
   peerMethods,
   type Rpc,
@@ -14,6 +15,7 @@ import { isReported } from '../metadata/impairments.ts';
 import type { BrokerImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { slowBrokers } from '../metadata/slow-brokers.ts';
+import { denialsMsMax } from './verified-rpc.ts';
 
 export interface PeerChannelsOptions {
   readonly brokerId: number;
@@ -27,6 +29,7 @@ export interface PeerChannelsOptions {
 interface Connection {
   readonly broker: BrokerImage;
   readonly channel: Promise<RpcChannel>;
+  readonly denials: RoleDenials;
 }
 
 const connectTimeoutMs = 3_000;
@@ -83,10 +86,15 @@ export class PeerChannels {
     };
     const isCurrent = hasRole && (() => hasRole() && this.relayFor(brokerId) === relayId);
     const channel = await this.#while(isCurrent, () => this.#channelTo(relayId ?? brokerId)).catch(failed);
+    const denials = this.#connections.get(relayId ?? brokerId)?.denials;
+    const responded = <Response>(response: Response): Response => {
+      if (denials?.record(response, this.#options.clock.monotonicMs())) void channel.close();
+      return response;
+    };
     const call: UnaryCaller['call'] = (method, request, timeoutMs) =>
       this.#while(isCurrent, (abort) =>
         channel.call(method, request, { timeoutMs, ...(abort && { signal: abort.signal }) }),
-      ).catch(failed);
+      ).then(responded, failed);
     if (relayId === undefined) return { call };
     return {
       call: async (method, message, timeoutMs) => {
@@ -156,7 +164,7 @@ export class PeerChannels {
     const current = this.#connections.get(brokerId);
     if (current?.broker.epoch === broker.epoch) return current.channel;
     if (current !== undefined) void closeChannel(current);
-    const connection = { broker, channel: connectTo(rpc, address) };
+    const connection = { broker, channel: connectTo(rpc, address), denials: new RoleDenials(denialsMsMax) };
     this.#connections.set(brokerId, connection);
     const forget = (): void => {
       if (this.#connections.get(brokerId) === connection) this.#connections.delete(brokerId);

@@ -1,10 +1,11 @@
-import { errorCodes } from '@naru/kafka-protocol';
+import { errorCodes, RoleDenials } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
 import { type Rpc, type RpcChannel, type RpcStream, type replication, replicationMethods } from '@naru/rpc';
 import { type Address, backoffMs, type Clock, type Random, type Timer, type Timers, type TurnEnd } from '@naru/runtime';
 import type { Member } from '../metadata/partition-state.ts';
 import type { FollowedLeader } from './core/partition-state-machine.ts';
 import type { Partition } from './partition.ts';
+import { denialsMsMax } from './verified-rpc.ts';
 
 export interface ReplicaFetcherConfig {
   /** The maximum size of one partition's records in a response, in bytes. */
@@ -396,10 +397,12 @@ export class ReplicaFetcher {
 
   #open(channel: RpcChannel, attempt: number): void {
     const stream = channel.open(replicationMethods.fetch);
+    const denials = new RoleDenials(denialsMsMax);
     stream.handle({
       borrowsMessages: true,
       onMessage: (response) => {
         if (attempt === this.#attempt) this.#handleResponse(response);
+        if (denials.record(response, this.#contactAtMs)) void channel.close();
       },
       onClose: (error) => {
         if (attempt !== this.#attempt) return;

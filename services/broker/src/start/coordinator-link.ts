@@ -90,6 +90,7 @@ export class CoordinatorLink {
     for (;;) {
       const known = new KnownQuorum();
       known.learn(this.#known);
+      known.clusterId = this.#latest.clusterId;
       const options = { ...sessions, known, witnessedZxid: this.#backup.zxid, signal };
       const session = await openSession(coordinatorRuntime, options, logger);
       let isReady = false;
@@ -113,6 +114,8 @@ export class CoordinatorLink {
   /** The broker has registered through the latest session, which proves that the quorum serves this cluster. */
   onJoined(): void {
     const latest = this.#latest;
+    // Until now, coordinators of another cluster have meant wrong settings, which end the start with an error.
+    latest.clusterId = this.#options.clusterId;
     latest.onChange = () => this.#known.learn(latest);
     this.#known.learn(latest);
     void this.#backup.moveAnchor();

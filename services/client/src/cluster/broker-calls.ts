@@ -90,7 +90,7 @@ export class BrokerCalls {
     options: CallOptions<Response>,
   ): Promise<Response> {
     return this.#retry(name, target, options, (info, signal) =>
-      this.#attempt(this.#connections.linkTo(info), send, options.deadlineMs, signal),
+      this.#attempt(this.#connections.linkTo(info), requiredId(target, info), send, options.deadlineMs, signal),
     );
   }
 
@@ -107,6 +107,7 @@ export class BrokerCalls {
     return this.#retry(api.name, target, options, (info, signal) =>
       this.#attempt(
         this.#connections.kafkaLinkTo(info),
+        requiredId(target, info),
         (channel, limits) => channel.send(api, request, limits, options.versions),
         options.deadlineMs,
         signal,
@@ -132,7 +133,13 @@ export class BrokerCalls {
     const link = this.#connections.linkTo(info);
     try {
       return await this.#unlessReplaced({ name: nameOf(method), target, info, hasMoved }, (signal) =>
-        this.#attempt(link, (channel, limits) => channel.call(method, request, limits), deadlineMs, signal),
+        this.#attempt(
+          link,
+          requiredId(target, info),
+          (channel, limits) => channel.call(method, request, limits),
+          deadlineMs,
+          signal,
+        ),
       );
     } catch (error) {
       throw errorFromCall(error, { broker: info.id });
@@ -275,6 +282,7 @@ export class BrokerCalls {
 
   async #attempt<Channel extends RpcChannel, Response>(
     link: BrokerLink<Channel>,
+    brokerId: number | undefined,
     send: (channel: Channel, limits: CallLimits) => Promise<Response>,
     deadlineMs: number,
     signal: AbortSignal,
@@ -282,13 +290,19 @@ export class BrokerCalls {
     const context = this.#context;
     // The error of a closed link is retriable, so callers would otherwise retry until their deadline.
     context.closing.throwIfAborted();
-    const channel = await link.connect();
+    const channel = await link.connect(brokerId);
     signal.throwIfAborted();
     const timeoutMs = Math.max(1, Math.min(context.config['request.timeout.ms'], deadlineMs - context.nowMs()));
     const response = await send(channel, { timeoutMs, deadlineMs, signal });
     link.confirm();
+    link.checkRole(response);
     return response;
   }
+}
+
+/** Every broker forwards requests to the controller, so a tunnel to a single broker is enough for them. */
+function requiredId(target: Target, { id }: BrokerInfo): number | undefined {
+  return target === toAnyBroker || target === toController ? undefined : id;
 }
 
 function nameOf({ path }: { readonly path: string }): string {

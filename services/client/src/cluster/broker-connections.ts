@@ -9,6 +9,7 @@ import { parseBootstrapServers } from './addresses.ts';
 import { authenticatorOf } from './authentication.ts';
 import { BrokerLink, type LinkSettings } from './broker-link.ts';
 import { type ClusterContext, closedError } from './cluster-context.ts';
+import { ClusterIdentity } from './cluster-identity.ts';
 import { type Contender, firstResponse } from './first-response.ts';
 import { emptyImage, type MetadataImage } from './metadata.ts';
 import { overdueAfterMs } from './pending-request.ts';
@@ -97,6 +98,15 @@ export class BrokerConnections {
       backoffMs: config['reconnect.backoff.ms'],
       backoffMaxMs: config['reconnect.backoff.max.ms'],
       authenticate: credentials && authenticatorOf(credentials, runtime, logger),
+      peers: new ClusterIdentity(context, {
+        bootstrap: this.#bootstrap,
+        hasMetadata: () => image() !== emptyImage,
+        link: (address, isChecked) =>
+          isChecked
+            ? this.dedicatedLink(address)
+            : new BrokerLink(runtime, this.#transport, address, { ...this.#settings, peers: undefined }),
+        onReplaced: () => this.#closeExcept([]),
+      }),
     };
     this.#transport = new Transport(runtime, config, this.#settings.authenticate, protocols, ({ untilMs, reason }) =>
       context.problems.report(reason, () => reason, { expiryMs: untilMs - context.nowMs() }),
@@ -167,7 +177,6 @@ export class BrokerConnections {
       throw error;
     });
     if (first !== undefined) {
-      runtime.resolveAhead?.(this.#bootstrap, this.#context.closing);
       this.#unreachableReason = undefined;
       problems.clear(unreachable);
       return first;
@@ -242,7 +251,11 @@ export class BrokerConnections {
 
   /** Closes the links to addresses that the metadata no longer contains, for example after a broker has moved. */
   closeUnused(): void {
-    const used = new Set([...this.#bootstrap, ...this.#image().brokers.values()].map(formatAddress));
+    this.#closeExcept([...this.#bootstrap, ...this.#image().brokers.values()]);
+  }
+
+  #closeExcept(addresses: readonly Address[]): void {
+    const used = new Set(addresses.map(formatAddress));
     for (const links of [this.#links, this.#kafkaLinks]) {
       for (const [key, link] of links) {
         if (used.has(key)) continue;

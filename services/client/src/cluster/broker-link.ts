@@ -1,11 +1,22 @@
-import { brokerMethods, type RpcChannel } from '@naru/rpc';
+import { RoleDenials } from '@naru/kafka-protocol';
+import { brokerMethods, type NodeIdentity, type RpcChannel, WrongPeerError } from '@naru/rpc';
 import { type Address, formatAddress, type Random, type Runtime, sleep, type Timer } from '@naru/runtime';
 import { DisconnectError, IllegalStateError } from '../errors.ts';
 import type { Authenticate } from './authentication.ts';
 import { jitteredBackoffMs } from './backoff.ts';
+import { covers } from './expected-broker.ts';
 import type { Connector } from './transport.ts';
+import { verifyBroker } from './verify-broker.ts';
 
 const firstAttemptMs = 3_000;
+/** The time for which a broker may deny its role before the connection is replaced. */
+const denialsMsMax = 2_000;
+
+export interface PeerRules {
+  /** Undefined if there is nothing to verify. */
+  expectedAt(address: Address, brokerId: number | undefined): NodeIdentity | undefined;
+  onWrongPeer(): void;
+}
 
 export interface LinkSettings {
   readonly connectTimeoutMs: number;
@@ -13,6 +24,7 @@ export interface LinkSettings {
   readonly backoffMaxMs: number;
   /** Undefined if the client does not authenticate with SASL. */
   readonly authenticate: Authenticate | undefined;
+  readonly peers: PeerRules | undefined;
 }
 
 /**
@@ -27,6 +39,9 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
   readonly #random: Random;
   #channel: Channel | undefined;
   #connecting: Promise<Channel> | undefined;
+  /** Whom the open connection is known to reach. */
+  #verified: NodeIdentity | undefined;
+  readonly #denials = new RoleDenials(denialsMsMax);
   /** True if the broker recently failed to respond in time. Other brokers are preferred until it responds. */
   isSuspect = false;
   /** Until this monotonic time, even suspect brokers are preferred. */
@@ -59,27 +74,54 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
     return Math.max(0, this.#notBeforeMs - this.#runtime.clock.monotonicMs());
   }
 
-  /** Returns the open connection or a new one. Concurrent callers share one attempt. Waits for `pauseMs` first. */
-  connect(): Promise<Channel> {
+  /** Whether `connect` would not have to wait. */
+  isReady(brokerId?: number): boolean {
+    const expected = this.#settings.peers?.expectedAt(this.address, brokerId);
+    return this.#channel?.closed === false && covers(this.#verified, expected);
+  }
+
+  /**
+   * Returns the open connection or a new one, which leads to this broker, by default to any broker of the cluster.
+   * Concurrent callers share one attempt. Waits for `pauseMs` first.
+   */
+  connect(brokerId?: number): Promise<Channel> {
     // The connection may already be closed while its close callback is still pending.
     if (this.#channel?.closed) this.#onClose(this.#channel);
-    if (this.#channel !== undefined) return Promise.resolve(this.#channel);
+    if (this.#channel !== undefined && this.isReady(brokerId)) return Promise.resolve(this.#channel);
     if (this.#closing.signal.aborted) return Promise.reject(closedError(this.address));
-    this.#connecting ??= this.#open().finally(() => {
+    // The attempt of another caller may verify less.
+    if (this.#connecting !== undefined) return this.#connecting.then(() => this.connect(brokerId));
+    const attempt = this.#channel === undefined ? this.#open(brokerId) : this.#verify(this.#channel, brokerId);
+    this.#connecting = attempt.finally(() => {
       this.#connecting = undefined;
     });
     return this.#connecting;
   }
 
-  async #open(): Promise<Channel> {
+  /** A connection may be older than the metadata that says whom it must reach. */
+  async #verify(channel: Channel, brokerId: number | undefined): Promise<Channel> {
+    const expected = this.#settings.peers?.expectedAt(this.address, brokerId);
+    try {
+      await verifyBroker(channel, expected, this.#settings.connectTimeoutMs);
+    } catch (error) {
+      this.reset();
+      throw error;
+    }
+    this.#verified = expected;
+    return channel;
+  }
+
+  async #open(brokerId: number | undefined): Promise<Channel> {
     if (this.pauseMs > 0) await sleep(this.#runtime.timers, this.pauseMs, this.#closing.signal);
+    const expected = this.#settings.peers?.expectedAt(this.address, brokerId);
     let channel: Channel;
     try {
-      channel = await this.#connector.connect(this.address, this.#attemptMs);
-      await this.#authenticate(channel);
+      channel = await this.#connector.connect(this.address, this.#attemptMs, expected);
+      await verifyBroker(channel, expected, this.#attemptMs, () => this.#authenticate(channel));
       channel.shareCalls();
     } catch (error) {
       this.#pause();
+      if (error instanceof WrongPeerError) this.#settings.peers?.onWrongPeer();
       throw error;
     }
     if (this.#closing.signal.aborted) {
@@ -87,6 +129,8 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
       throw closedError(this.address);
     }
     this.#channel = channel;
+    this.#verified = expected;
+    this.#denials.clear();
     channel.onClose(() => this.#onClose(channel));
     return channel;
   }
@@ -128,6 +172,14 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
     this.#failuresCount = 0;
     this.isSuspect = false;
     this.avoidedUntilMs = 0;
+  }
+
+  /**
+   * Takes the response to a request that only a leader, a coordinator or the controller can serve, and reconnects if
+   * the broker keeps denying that role. While the link `isBusy`, the outcome of other requests would become unknown.
+   */
+  checkRole(response: unknown, isBusy = false): void {
+    if (this.#denials.record(response, this.#runtime.clock.monotonicMs()) && !isBusy) this.reset();
   }
 
   /** Closes an unresponsive connection. All pending calls on the connection fail. */

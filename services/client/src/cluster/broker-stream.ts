@@ -55,7 +55,7 @@ export class BrokerStream<Request, Response> {
   ensureOpen(): void {
     if (this.#stream !== undefined || this.#isOpening) return;
     this.#isOpening = true;
-    this.#link.connect().then(
+    this.#link.connect(this.#brokerId).then(
       (channel) => {
         this.#isOpening = false;
         const stream = channel.open(this.#method);

@@ -5,7 +5,10 @@ import type { ClientLogger } from '../logger.ts';
 import { backoffStep, jitteredBackoffMs } from './backoff.ts';
 import { BrokerCalls } from './broker-calls.ts';
 import { BrokerConnections } from './broker-connections.ts';
+import { type ClientMemory, emptyMemory, type KnownCluster } from './client-memory.ts';
 import { type ClusterContext, closedError } from './cluster-context.ts';
+import { HostNames } from './host-names.ts';
+import { emptyImage } from './metadata.ts';
 import { MetadataCache } from './metadata-cache.ts';
 import { OngoingProblems } from './ongoing-problems.ts';
 import { secureRuntime } from './secure-runtime.ts';
@@ -14,6 +17,7 @@ import type { KnownProtocols } from './transport.ts';
 /** The access of one producer, consumer or admin to the cluster: its metadata, its connections and its calls. */
 export class Cluster implements ClusterContext {
   readonly runtime: Runtime;
+  readonly names: HostNames;
   readonly config: CommonConfig;
   readonly logger: ClientLogger;
   /** Problems that are being retried, for the log and `health()`. */
@@ -23,17 +27,37 @@ export class Cluster implements ClusterContext {
   readonly calls: BrokerCalls;
   /** Called once, when the cluster is closed. */
   onClosed: (() => void) | undefined;
+  readonly #memory: ClientMemory;
   readonly #closing = new AbortController();
 
   /** Opens no connection yet. Throws `ConfigError` for invalid bootstrap servers and certificates. */
-  constructor(runtime: Runtime, config: CommonConfig, logger: ClientLogger, protocols: KnownProtocols = new Map()) {
-    this.runtime = secureRuntime(runtime, config, logger);
+  constructor(
+    runtime: Runtime,
+    config: CommonConfig,
+    logger: ClientLogger,
+    protocols: KnownProtocols = new Map(),
+    memory: ClientMemory = emptyMemory(runtime.clock.monotonicMs()),
+  ) {
+    this.#memory = memory;
+    this.names = new HostNames(runtime, memory.sinceMs, this);
+    this.runtime = secureRuntime(this.names.runtime, config, logger);
     this.config = config;
     this.logger = logger;
     this.problems = new OngoingProblems(runtime, logger);
     this.connections = new BrokerConnections(this, protocols, () => this.metadata.image);
     this.metadata = new MetadataCache(this, this.connections);
     this.calls = new BrokerCalls(this, this.connections, this.metadata);
+    this.metadata.onImage(() => {
+      const { clusterId, brokers } = this.metadata.image;
+      memory.clusters.set(String(config['bootstrap.servers']), { clusterId, brokers });
+    });
+  }
+
+  get known(): KnownCluster {
+    const { image } = this.metadata;
+    return image === emptyImage
+      ? (this.#memory.clusters.get(String(this.config['bootstrap.servers'])) ?? image)
+      : image;
   }
 
   get closing(): AbortSignal {

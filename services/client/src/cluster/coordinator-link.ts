@@ -98,6 +98,7 @@ export class CoordinatorLink {
         channel.call(method, request, { timeoutMs, signal }),
       );
       link.confirm();
+      link.checkRole(response);
       this.#checkCoordinator(response);
       return response;
     } catch (cause) {
@@ -125,8 +126,10 @@ export class CoordinatorLink {
   }
 
   #connect(link: BrokerLink, signal: AbortSignal | undefined): Promise<RpcChannel> {
-    if (link.channel?.closed === false) return link.connect();
-    return this.#watched(link, { signal, isProbed: false }, (cancelled) => abortable(link.connect(), cancelled));
+    if (link.isReady(this.#nodeId)) return link.connect(this.#nodeId);
+    return this.#watched(link, { signal, isProbed: false }, (cancelled) =>
+      abortable(link.connect(this.#nodeId), cancelled),
+    );
   }
 
   #find(): Promise<BrokerLink> {

@@ -283,7 +283,7 @@ export class MetadataCache {
     this.#image = next;
     for (const listener of this.#imageListeners) listener();
     this.#connections.closeUnused();
-    this.#context.runtime.resolveAhead?.(next.brokers.values(), this.#context.closing);
+    this.#context.names.resolveAhead();
     this.#ageTimer?.cancel();
     if (this.#context.isClosed) return;
     const maxAgeMs = this.#context.config['metadata.max.age.ms'];

@@ -92,3 +92,9 @@ test('bootstrap.servers', () => {
   }
   expect(() => parseBootstrapServers([])).toThrow(/bootstrap\.servers/);
 });
+
+test('the epochs of a former cluster do not hide the leaders of a restored one', () => {
+  const former = applyMetadata(emptyImage, response([[1, 9]]));
+  const restored = applyMetadata(former, { ...response([[2, 3]]), clusterId: 'restored' });
+  expect(restored.topics.get('t')?.partitions).toMatchObject([{ leaderId: 2, leaderEpoch: 3 }]);
+});

@@ -50,7 +50,9 @@ export const emptyImage: MetadataImage = {
  * learn of an election at different times and the response may come from a lagging broker (KIP-320). A topic with a
  * different id is a new topic and starts with fresh partitions (row 18).
  */
-export function applyMetadata(image: MetadataImage, response: broker.MetadataResponse): MetadataImage {
+export function applyMetadata(known: MetadataImage, response: broker.MetadataResponse): MetadataImage {
+  // A restored cluster has the same topic ids, but its epochs may be lower.
+  const image = known.clusterId === response.clusterId ? known : emptyImage;
   const topics = new Map(image.topics);
   const topicErrors = new Map(image.topicErrors);
   for (const topic of response.topics) {

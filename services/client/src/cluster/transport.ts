@@ -1,4 +1,4 @@
-import { createRpc, type Rpc, type RpcChannel, RpcError } from '@naru/rpc';
+import { createRpc, type NodeIdentity, type Rpc, type RpcChannel, RpcError } from '@naru/rpc';
 import { type Address, NetworkError, type Runtime } from '@naru/runtime';
 import type { CommonConfig } from '../config.ts';
 import { KafkaChannel } from '../kafka/channel.ts';
@@ -14,7 +14,8 @@ export type KnownProtocols = Map<string, Protocol>;
 /** Opens channels in one protocol. */
 export interface Connector<Channel extends RpcChannel> {
   readonly protocol: Protocol | undefined;
-  connect(address: Address, timeoutMs: number): Promise<Channel>;
+  /** Kafka's protocol names the `expected` broker in its handshake. */
+  connect(address: Address, timeoutMs: number, expected?: NodeIdentity): Promise<Channel>;
 }
 
 /** Opens the channels of one producer, consumer or admin, in the protocol that its cluster speaks. */
@@ -22,7 +23,7 @@ export class Transport implements Connector<RpcChannel> {
   /** Uses Kafka's protocol with any cluster. Naru's brokers serve it on the same port as gRPC. */
   readonly kafka: Connector<KafkaChannel> = {
     protocol: 'kafka',
-    connect: (address, timeoutMs) => this.#connectKafka(address, timeoutMs),
+    connect: (address, timeoutMs, expected) => this.#connectKafka(address, timeoutMs, expected),
   };
   readonly #rpc: Rpc;
   readonly #settings: PoolSettings;
@@ -48,6 +49,7 @@ export class Transport implements Connector<RpcChannel> {
       requestTimeoutMs: config['request.timeout.ms'],
       authenticate,
       onThrottle,
+      brokers: { canVerify: false },
     };
     this.#state = new ClientState(runtime.timers);
     this.#known = known;
@@ -64,17 +66,19 @@ export class Transport implements Connector<RpcChannel> {
   }
 
   /** A channel in Kafka's protocol has several connections, and authenticates each of them itself. */
-  connect(address: Address, timeoutMs: number): Promise<RpcChannel> {
+  connect(address: Address, timeoutMs: number, expected?: NodeIdentity): Promise<RpcChannel> {
     if (this.protocol === 'naru') return this.#rpc.connect(address, { timeoutMs });
-    return this.protocol === 'kafka' ? this.#connectKafka(address, timeoutMs) : this.#recognize(address, timeoutMs);
+    return this.protocol === 'kafka'
+      ? this.#connectKafka(address, timeoutMs, expected)
+      : this.#recognize(address, timeoutMs);
   }
 
   close(): void {
     this.#state.close();
   }
 
-  async #connectKafka(address: Address, timeoutMs: number): Promise<KafkaChannel> {
-    const pool = new ConnectionPool(address, this.#settings);
+  async #connectKafka(address: Address, timeoutMs: number, expected: NodeIdentity | undefined): Promise<KafkaChannel> {
+    const pool = new ConnectionPool(address, this.#settings, expected);
     await pool.connect(timeoutMs);
     return new KafkaChannel(pool, this.#state);
   }

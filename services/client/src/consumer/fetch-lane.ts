@@ -124,6 +124,7 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
     this.#open = undefined;
     this.link.confirm();
     this.#events.onResponse(this, response, fetch);
+    this.link.checkRole(response);
   }
 
   #onBroken(error: KafkaError): void {

@@ -1,6 +1,7 @@
 import type { Api, Decoded, Encodable, Fields } from '@naru/kafka-protocol';
 import {
   brokerMethods,
+  type NodeIdentity,
   type RpcChannel,
   type RpcStream,
   type StreamMethod,
@@ -65,6 +66,12 @@ export class KafkaChannel implements RpcChannel {
     else if (path === shareMethods.shareFetch.path) stream = new ShareStream(this.#pool);
     else throw notTranslated(path);
     return stream as RpcStream<Request, Response>;
+  }
+
+  /** Verifies one connection now, and each other connection before its next use. */
+  expect(broker: NodeIdentity, timeoutMs: number): Promise<void> {
+    this.#pool.expected = broker;
+    return this.#pool.connect(timeoutMs);
   }
 
   /** Calls share the pool from the start. */

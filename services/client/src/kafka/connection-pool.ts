@@ -1,6 +1,7 @@
-import { RpcError } from '@naru/rpc';
+import { type NodeIdentity, RpcError } from '@naru/rpc';
 import { type Address, formatAddress, formatMs, NetworkError, type Runtime, type Timer } from '@naru/runtime';
 import type { Authenticate } from '../cluster/authentication.ts';
+import { covers } from '../cluster/expected-broker.ts';
 import { ThrottlingQuotaExceededError } from '../errors.ts';
 import { KafkaConnection } from './connection.ts';
 import { saslPeer } from './sasl.ts';
@@ -20,6 +21,8 @@ export interface PoolSettings {
   readonly requestTimeoutMs: number;
   readonly authenticate: Authenticate | undefined;
   readonly onThrottle?: ((throttle: Throttle) => void) | undefined;
+  /** What the last handshake has shown, so that no broker is greeted in a version that it probably rejects. */
+  readonly brokers?: { canVerify: boolean };
 }
 
 export interface CallLimits {
@@ -41,6 +44,7 @@ export class ConnectionPool {
   readonly throttles: Throttles;
   /** Resolves with the reason when the pool has closed. */
   readonly ended: Promise<RpcError>;
+  expected: NodeIdentity | undefined;
   readonly #all = new Set<KafkaConnection>();
   readonly #idle = new Set<KafkaConnection>();
   readonly #waitingCalls = new Set<() => void>();
@@ -48,7 +52,8 @@ export class ConnectionPool {
   #endReason: RpcError | undefined;
   #onEnded: (reason: RpcError) => void = () => {};
 
-  constructor(remote: Address, settings: PoolSettings) {
+  constructor(remote: Address, settings: PoolSettings, expected?: NodeIdentity) {
+    this.expected = expected;
     this.remote = remote;
     this.settings = settings;
     this.throttles = new Throttles(settings.runtime, remote, settings.onThrottle);
@@ -61,7 +66,12 @@ export class ConnectionPool {
     return this.#endReason !== undefined;
   }
 
-  /** Opens the first connection. */
+  /** Creates a pool for another broker of the same cluster. */
+  sibling(remote: Address): ConnectionPool {
+    return new ConnectionPool(remote, this.settings, this.expected && { ...this.expected, nodeId: undefined });
+  }
+
+  /** Makes one connection ready. */
   async connect(timeoutMs: number): Promise<void> {
     this.#idle.add(await this.take(timeoutMs));
   }
@@ -107,6 +117,9 @@ export class ConnectionPool {
       const connection = idle ?? (await this.#open(timeoutMs));
       this.#idle.delete(connection);
       await this.authenticateIfDue(connection);
+      if (this.expected?.clusterId !== undefined && !covers(connection.verified, this.expected)) {
+        await this.#inTime(connection, this.settings.requestTimeoutMs, connection.verify(this.expected));
+      }
       return connection;
     } catch (error) {
       this.close('another connection to it has failed');
@@ -130,6 +143,10 @@ export class ConnectionPool {
       connection.authenticationDueMs = validMs > 0 ? startMs + renewedPart * validMs : Number.POSITIVE_INFINITY;
       connection.authenticatedMs = clock.monotonicMs();
     } catch (cause) {
+      if (connection.isRemembered && connection.verified === undefined) {
+        const doubt = 'the last known address was used, which may lead to another cluster';
+        throw new RpcError('unavailable', `${formatAddress(this.remote)}: ${(cause as Error).message}; ${doubt}`);
+      }
       if (authenticatedMs === undefined) throw cause;
       // Brokers also reject a re-authentication for reasons that do not apply to a new connection, such as a changed
       // principal. If the credentials are invalid, the next connection reports that.
@@ -162,16 +179,22 @@ export class ConnectionPool {
   }
 
   async #open(timeoutMs: number): Promise<KafkaConnection> {
-    const { runtime, clientId } = this.settings;
-    const socket = await runtime.network.connect(this.remote, { timeoutMs });
+    const { runtime, clientId, brokers } = this.settings;
+    let isRemembered = false;
+    const onRemembered = (): void => {
+      isRemembered = true;
+    };
+    const socket = await runtime.network.connect(this.remote, { timeoutMs, onRemembered });
     const connection = new KafkaConnection(socket, this.remote, clientId, this.throttles);
+    connection.isRemembered = isRemembered;
     this.#all.add(connection);
     void connection.ended.then(() => {
       this.#all.delete(connection);
       this.#idle.delete(connection);
     });
     if (this.isClosed) connection.close();
-    await this.#inTime(connection, timeoutMs, connection.negotiate());
+    await this.#inTime(connection, timeoutMs, connection.negotiate(brokers?.canVerify ? this.expected : undefined));
+    if (brokers !== undefined) brokers.canVerify = connection.canVerify;
     return connection;
   }
 

@@ -11,14 +11,17 @@ import {
   ProtocolError,
   type VersionRange,
 } from '@naru/kafka-protocol';
-import { defaultRpcLimits, RpcError } from '@naru/rpc';
+import { defaultRpcLimits, type NodeIdentity, RpcError, WrongPeerError } from '@naru/rpc';
 import { type Address, type Connection, formatAddress, sleep } from '@naru/runtime';
+import { checkClusterId } from '../cluster/expected-broker.ts';
 import { SerializationError, UnsupportedVersionError } from '../errors.ts';
 import { featureOf } from './features.ts';
 import type { Throttle, Throttles } from './throttles.ts';
 
 /** The first version of ApiVersions that reports features. Brokers support it since Kafka 2.4. */
 const apiVersionsVersion = 3;
+/** The first version in which the broker compares its ids with the expected ones (KIP-1242). */
+const verifyingVersion = 5;
 export const apiVersionsRequest = { clientSoftwareName: 'naru', clientSoftwareVersion: 'unknown' } as const;
 
 /** The versions in which a request has the intended meaning; default: all versions. */
@@ -26,6 +29,8 @@ export interface WantedVersions extends Partial<VersionRange> {
   /** The feature that requires these versions, for the error message. */
   readonly feature?: string;
 }
+
+type ApiVersions = Decoded<typeof apis.apiVersions.response.fields>;
 
 interface InFlightRequest {
   /** Throws `ProtocolError`. */
@@ -46,6 +51,10 @@ export class KafkaConnection {
   throttledUntilMs = 0;
   /** Describes the quota that `throttledUntilMs` is due to. */
   throttleReason = '';
+  /** Whom the connection is known to reach. */
+  verified: NodeIdentity | undefined;
+  /** The address comes from an earlier lookup. */
+  isRemembered = false;
   readonly #throttles: Throttles;
   readonly #closing = new AbortController();
   readonly #socket: Connection;
@@ -81,9 +90,14 @@ export class KafkaConnection {
     return this.#endReason !== undefined;
   }
 
+  get canVerify(): boolean {
+    return this.versionOf(apis.apiVersions, { min: verifyingVersion }) !== undefined;
+  }
+
   /** Requests the broker's versions and features. Must precede all other requests. */
-  async negotiate(): Promise<void> {
-    let response = await this.#call(apis.apiVersions, apiVersionsVersion, apiVersionsRequest);
+  async negotiate(expected?: NodeIdentity): Promise<void> {
+    let response = expected && (await this.#greet(expected));
+    response ??= await this.#call(apis.apiVersions, apiVersionsVersion, apiVersionsRequest);
     if (response.errorCode === errorCodes.UNSUPPORTED_VERSION) {
       this.#responsesCount = 0;
       response = await this.#call(apis.apiVersions, 0, apiVersionsRequest);
@@ -92,6 +106,27 @@ export class KafkaConnection {
     if (errorCode !== 0) throw new RpcError('unavailable', `the broker rejected ApiVersions with code ${errorCode}`);
     for (const { apiKey, minVersion: min, maxVersion: max } of apiKeys) this.#versions.set(apiKey, { min, max });
     for (const { name, maxVersionLevel } of finalizedFeatures) this.#features.set(name, maxVersionLevel);
+  }
+
+  /** Fails with `WrongPeerError`. The connection must be authenticated. */
+  async verify(expected: NodeIdentity): Promise<void> {
+    if (this.canVerify && (await this.#greet(expected)) !== undefined) return;
+    const { clusterId } = await this.call(apis.metadata, { topics: [] }, { min: 1 });
+    checkClusterId(this.remote, expected, clusterId);
+    this.verified = expected;
+  }
+
+  /** Returns undefined if the broker cannot make the comparison, for which it needs both ids. */
+  async #greet(expected: NodeIdentity): Promise<ApiVersions | undefined> {
+    const { clusterId, nodeId } = expected;
+    if (clusterId === undefined || nodeId === undefined) return undefined;
+    const response = await this.#call(apis.apiVersions, verifyingVersion, { ...apiVersionsRequest, clusterId, nodeId });
+    if (response.errorCode === errorCodes.REBOOTSTRAP_REQUIRED) {
+      throw new WrongPeerError(this.remote, expected, 'another broker');
+    }
+    if (response.errorCode !== errorCodes.NONE) return undefined;
+    this.verified = expected;
+    return response;
   }
 
   /** Returns the level that a cluster feature had when the connection was opened, or 0 if the feature is disabled. */

@@ -3,7 +3,7 @@ import { type broker, RpcError } from '@naru/rpc';
 import { partitionKey, type TopicPartition } from '../topic-partition.ts';
 import { flattened, nested } from './by-topic.ts';
 import type { KafkaConnection } from './connection.ts';
-import { ConnectionPool } from './connection-pool.ts';
+import type { ConnectionPool } from './connection-pool.ts';
 import { coordinatorsOf, transactionKeyType } from './coordinator-lookup.ts';
 import { afterMarkers } from './quick-retries.ts';
 
@@ -116,7 +116,7 @@ export class TransactionRegistry {
       const lookup = { keyType: transactionKeyType, keys: [this.#transactionalId] };
       const [found] = await via.use(limits, (connection) => coordinatorsOf(connection, lookup));
       if (found?.errorCode !== errorCodes.NONE) return found?.errorCode ?? errorCodes.COORDINATOR_NOT_AVAILABLE;
-      this.#coordinator = new ConnectionPool(found, via.settings);
+      this.#coordinator = via.sibling(found);
     }
     const rejection = this.#check(producer);
     if (rejection !== errorCodes.NONE) return rejection;

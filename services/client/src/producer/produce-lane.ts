@@ -1,3 +1,4 @@
+import { errorCodes } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
 import type { BrokerLink } from '../cluster/broker-link.ts';
 import { BrokerStream } from '../cluster/broker-stream.ts';
@@ -110,9 +111,13 @@ export class ProduceLane {
     this.link.confirm();
     this.requestBytesMax = response.requestBytesMax ?? Number.POSITIVE_INFINITY;
     this.#events.onResponse(this, request, response);
+    this.link.checkRole(response, this.#open.size > 0);
   }
 
   #onBroken(error: KafkaError): void {
+    // With acks=0, a broker denies its role by ending the stream.
+    if (error.message.includes('NOT_LEADER_OR_FOLLOWER'))
+      this.link.checkRole({ errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER });
     this.#onFinished?.();
     const open = [...this.#open.values()];
     this.#open.clear();

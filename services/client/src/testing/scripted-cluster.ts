@@ -4,6 +4,7 @@ import {
   type broker,
   brokerMethods,
   createRpc,
+  identityService,
   type RpcServer,
   type RpcStream,
   type ServiceBinding,
@@ -113,6 +114,7 @@ export class ScriptedCluster {
       unary(brokerMethods.metadata, (request) => this.#metadata(request)),
       unary(brokerMethods.listOffsets, (request) => this.#listOffsets(id, request)),
       unary(brokerMethods.initProducerId, (request) => this.#initProducerId(request)),
+      identityService(() => ({ kind: 'broker', nodeId: id })),
       ...this.administration(id),
     ]);
     this.#servers.set(id, server);

@@ -33,7 +33,7 @@ export function coordinatorService(services: ClientServices, version: string): r
   return [
     stream(coordinatorMethods.session, (each, { peer }) => {
       acceptSession(each, (connect) => {
-        allow(roles.refuseClient(peer));
+        allow(roles.refuseClient(peer) ?? refuseOtherCluster(services, connect));
         recovery.noteClient(connect);
         return relays.open(each, connect, peer) ?? new SessionStream(each, services, peer);
       });
@@ -69,14 +69,20 @@ export function coordinatorService(services: ClientServices, version: string): r
  */
 export function relayService(current: () => SessionServices | undefined): ServiceBinding {
   return stream(quorumMethods.relay, (each, { peer }) => {
-    acceptSession(each, ({ relayedSubject }) => {
+    acceptSession(each, (connect) => {
+      const { relayedSubject } = connect;
       const services = current();
       if (services === undefined) throw new RpcError('unavailable', 'the coordinator is starting');
       const client = relayedSubject === undefined ? undefined : { subject: relayedSubject, names: [] };
-      allow(services.roles.refuseRelay(peer, client));
+      allow(services.roles.refuseRelay(peer, client) ?? refuseOtherCluster(services, connect));
       return new SessionStream(each, services, client);
     });
   });
+}
+
+function refuseOtherCluster({ machine }: SessionServices, { treeId }: wire.Connect): string | undefined {
+  if (treeId === undefined || treeId === (treeIdOf(machine.tree) ?? treeId)) return undefined;
+  return 'the address leads to a coordinator of another cluster; if this lasts, check the DNS and its data directory';
 }
 
 function allow(refusal: string | undefined): void {

@@ -1,6 +1,14 @@
 import type { Logger } from '@naru/observability';
 import type { InstallSnapshot, Message, NodeId } from '@naru/raft';
-import { type quorum, quorumMethods, type Rpc, type RpcChannel, type RpcStream } from '@naru/rpc';
+import {
+  connectToPeer,
+  type NodeIdentity,
+  type quorum,
+  quorumMethods,
+  type Rpc,
+  type RpcChannel,
+  type RpcStream,
+} from '@naru/rpc';
 import { type Address, backoffMs, type Runtime, type Timer } from '@naru/runtime';
 import { peerPendingBytesMax } from './limits.ts';
 import { toWire } from './message-codec.ts';
@@ -16,6 +24,8 @@ export interface PeerLinkEvents {
   /** A message was dropped, so Raft must not assume that it arrived. */
   onDropped(peer: NodeId): void;
   onSnapshotSent(peer: NodeId, delivered: boolean): void;
+  /** Verified in advance, because the first message between two followers may be an urgent request for a vote. */
+  identity(): NodeIdentity;
   /** The fields that a restored coordinator adds to each envelope. */
   generation?(): Partial<quorum.RaftEnvelope> | undefined;
   /** Reads the newest durable snapshot. */
@@ -110,9 +120,9 @@ export class PeerLink {
   }
 
   async #connect(): Promise<void> {
-    const { rpc, address } = this.#options;
+    const { rpc, address, events } = this.#options;
     try {
-      const channel = await rpc.connect(address, { timeoutMs: connectTimeoutMs });
+      const channel = await connectToPeer(rpc, address, events.identity(), { timeoutMs: connectTimeoutMs });
       if (this.#closed) {
         await channel.close();
         return;

@@ -1,6 +1,13 @@
 import type { Logger } from '@naru/observability';
 import { type Configuration, type Message, membersMax, membersOf, type NodeId, type Raft } from '@naru/raft';
-import type { quorum, Rpc, RpcServer, ServiceBinding } from '@naru/rpc';
+import {
+  identityService,
+  type NodeIdentity,
+  type quorum,
+  type Rpc,
+  type RpcServer,
+  type ServiceBinding,
+} from '@naru/rpc';
 import { type Address, assert, formatAddress, type NetworkListenOptions, type Runtime } from '@naru/runtime';
 import { GenerationFence, type Lineage } from './generation-fence.ts';
 import { type Membership, parseAddress } from './membership.ts';
@@ -81,7 +88,8 @@ export class Peers {
       onMessage: (message, pace) => this.#receive(message, pace),
       onSnapshot: (received) => receiveSnapshot(received),
     });
-    this.#server = await rpc.serve(address, [service, ...this.#options.services], listening);
+    const identity = identityService(() => this.#identityOf(nodeId));
+    this.#server = await rpc.serve(address, [service, identity, ...this.#options.services], listening);
     this.updateLinks();
     this.#campaignWhenConnected();
   }
@@ -156,6 +164,10 @@ export class Peers {
     }
   }
 
+  #identityOf(nodeId: NodeId): NodeIdentity {
+    return { kind: 'coordinator', clusterId: this.#options.lineage?.treeId(), nodeId };
+  }
+
   #ownAddress(): string {
     const { nodeId, listenAddress, membership } = this.#options;
     const { peerAddress } = membership.addressesOf(this.#raft.configuration, nodeId);
@@ -174,6 +186,7 @@ export class Peers {
       onDropped: (node: NodeId) => this.#raft.reportUnreachable(node),
       onSnapshotSent: (node: NodeId, delivered: boolean) => guard(() => this.#raft.reportSnapshot(node, delivered)),
       readSnapshot,
+      identity: () => this.#identityOf(peer),
       generation: () =>
         this.#fence?.stamp(this.#raft.role === 'leader' && this.#raft.commitIndex >= this.#raft.termStart),
     };

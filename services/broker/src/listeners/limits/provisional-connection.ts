@@ -5,7 +5,7 @@ import type { Connection, Timer, Timers } from '@naru/runtime';
 const firstCallMsMax = 2_000;
 /** The services that only brokers call. */
 const betweenBrokers = /^\/naru\.broker\.v1\.(Replication|Controller|Peer)\//;
-/** These methods multiplex other calls, each of which is admitted by its own path. */
+/** These methods precede or multiplex other calls, each of which is admitted by its own path. */
 const sharedCalls = /^\/naru\.rpc\.v1\./;
 
 /**

@@ -2,7 +2,6 @@ import { apis, errorCodes } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
 import type { KafkaConnection } from '../connection.ts';
-import { ConnectionPool } from '../connection-pool.ts';
 import { metadataOf } from './lookups.ts';
 import { type CallContext, inOrderOf, type Translation, translate, withMessage } from './translation.ts';
 
@@ -75,7 +74,7 @@ async function alterAtBroker(
     const error = { errorCode: errorCodes.BROKER_NOT_AVAILABLE, errorMessage: `broker ${brokerId} is not running` };
     return request.resources.map(({ resource }) => ({ resource, ...error, entries: [] }));
   }
-  const pool = new ConnectionPool(address, context.pool.settings);
+  const pool = context.pool.sibling(address);
   return pool.use({}, (connection) => alter(connection, request)).finally(() => pool.close());
 }
 

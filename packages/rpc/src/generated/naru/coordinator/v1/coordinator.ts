@@ -91,7 +91,11 @@ export interface Connect {
    * The last change that the client has seen in earlier sessions. A coordinator whose log lacks it does not stop waiting
    * for missing coordinators.
    */
-  witnessedZxid?: number | undefined;
+  witnessedZxid?:
+    | number
+    | undefined;
+  /** The id that the client expects in /cluster/id. A node with another id ends the stream. */
+  treeId?: string | undefined;
 }
 
 export interface Ping {
@@ -611,6 +615,7 @@ function createBaseConnect(): Connect {
     relayedSubject: undefined,
     generation: undefined,
     witnessedZxid: undefined,
+    treeId: undefined,
   };
 }
 
@@ -642,6 +647,9 @@ export const Connect: MessageFns<Connect> = {
     }
     if (message.witnessedZxid !== undefined) {
       writer.uint32(72).int64(message.witnessedZxid);
+    }
+    if (message.treeId !== undefined) {
+      writer.uint32(82).string(message.treeId);
     }
     return writer;
   },
@@ -729,6 +737,14 @@ export const Connect: MessageFns<Connect> = {
             }
 
             message.witnessedZxid = longToNumber(reader.int64());
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.treeId = reader.string();
             continue;
           }
         }

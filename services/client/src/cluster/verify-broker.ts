@@ -1,0 +1,27 @@
+import { brokerMethods, type NodeIdentity, type RpcChannel, verifyPeer } from '@naru/rpc';
+import { KafkaChannel } from '../kafka/channel.ts';
+import { checkClusterId } from './expected-broker.ts';
+
+/**
+ * Fails with `WrongPeerError` if the channel leads to another node, and closes the channel after any failure. The check
+ * precedes `authenticate` if possible, because another cluster's rejection of the credentials would not be retried.
+ */
+export async function verifyBroker(
+  channel: RpcChannel,
+  expected: NodeIdentity | undefined,
+  timeoutMs: number,
+  authenticate?: () => Promise<void>,
+): Promise<void> {
+  if (expected === undefined) return authenticate?.();
+  if (channel instanceof KafkaChannel) return channel.expect(expected, timeoutMs);
+  try {
+    const isVerified = await verifyPeer(channel, expected, timeoutMs);
+    await authenticate?.();
+    if (isVerified || expected.clusterId === undefined) return;
+    const { clusterId } = await channel.call(brokerMethods.metadata, { topics: [], allTopics: false }, { timeoutMs });
+    checkClusterId(channel.remote, expected, clusterId);
+  } catch (error) {
+    void channel.close();
+    throw error;
+  }
+}
