@@ -4,6 +4,7 @@ import { require } from '../swarm/violation.ts';
 import type { World } from '../swarm/world.ts';
 import { compactedTopics } from './compaction.ts';
 import type { CommittedState, Member } from './control.ts';
+import { SecondCopyChecker } from './second-copy.ts';
 import { LogCursor } from './stored-log.ts';
 import { describe, type PartitionTruth, type Replica, type Truth } from './truth.ts';
 
@@ -38,6 +39,7 @@ export class ReplicaChecker {
   readonly #world: World;
   readonly #truth: Truth;
   readonly #atlas: FaultAtlas;
+  readonly #secondCopy: SecondCopyChecker;
   readonly #seen = new Map<number, Map<Replica, Seen>>();
   readonly #durable = new Map<PartitionTruth, Map<number, number>>();
 
@@ -45,6 +47,7 @@ export class ReplicaChecker {
     this.#world = world;
     this.#truth = truth;
     this.#atlas = atlas;
+    this.#secondCopy = new SecondCopyChecker(world);
   }
 
   brokerEnded(id: number): void {
@@ -94,6 +97,7 @@ export class ReplicaChecker {
     // The log may know of a sync before the partition does, when another partition requested it.
     const { flushedOffset, writtenOffset } = replica.log;
     this.#checkBounds(broker, replica);
+    this.#secondCopy.observe(replica);
     if (logEndOffset < seen.logEndOffset) this.#truncated(broker, seen, logEndOffset);
     if (seen.leaderEpoch < 0 && leaderEpoch >= 0) this.#checkReplaced(broker, seen);
     const wasSameLeader = seen.role === 'leader' && seen.leaderEpoch === leaderEpoch;
@@ -248,6 +252,7 @@ export class ReplicaChecker {
     // A log can start within a batch, and so can the high watermark of a replica that has just opened.
     const isAtStart = from > 0 && from <= replica.log.logStartOffset;
     const unread = isChanged || isAtStart ? Math.max(from, truth.highWatermark) : from;
+    const isNew = highWatermark > truth.highWatermark;
     truth.commit(
       unread < highWatermark ? seen.cursor.read(node.disk, replica.log.directory, unread, highWatermark) : [],
       `b${broker.id} in epoch ${replica.leaderEpoch}`,
@@ -262,6 +267,7 @@ export class ReplicaChecker {
       const end = this.#isDamaged(id, replica) ? Number.POSITIVE_INFINITY : (seen.durable.get(id) ?? -1);
       if (end >= highWatermark) holders++;
     }
+    if (holders < 2 && isNew && isStillLeader) this.#secondCopy.committedAlone(replica);
     require(holders >= minInSync, 'R10', () =>
       `${at(broker, replica)}: HW ${highWatermark} with ${holders} holders, its own end is ${own}, others ${JSON.stringify([...seen.durable])}; min.insync.replicas is ${minInSync}`);
   }

@@ -11,6 +11,7 @@ const tests = {
   decision: `${broker}controller/core/handover.test.ts`,
   monitor: `${broker}replication/impairment-monitor.test.ts`,
   slow: `${broker}controller/core/slow-brokers.test.ts`,
+  secondFaults: 'tests/simulation/service/second-faults.test.ts',
   cluster: 'tests/simulation/replication/handover.test.ts',
 };
 
@@ -87,5 +88,21 @@ export const handoverMutants: readonly Mutant[] = [
     wrong: '',
     guard: 'row 111',
     test: tests.slow,
+  },
+  {
+    name: 'commit-alone-beside-a-replica-that-is-set-aside',
+    file: `${broker}replication/core/leader-state.ts`,
+    line: 'if (isr.length > 1 || this.#aside === undefined) return [];',
+    wrong: 'return [];',
+    guard: 'row 111: R12',
+    test: tests.secondFaults,
+  },
+  {
+    name: 'forget-the-last-follower-during-a-recall',
+    file: `${broker}replication/core/leader-state.ts`,
+    line: 'if (isr.length >= this.minInSync && this.#secondCopies(isr, nowMs).length === 0) return [];',
+    wrong: 'if (isr.length >= this.minInSync) return [];',
+    guard: 'row 111: liveness',
+    test: tests.secondFaults,
   },
 ];

@@ -65,7 +65,7 @@ const cutFromPeers = onLinks(({ sim, serverHosts }, inside, outside) => {
   return () => sim.network.heal(inside, outside);
 });
 
-const only =
+export const only =
   (kind: 'b' | 'c', fault: HostFault): HostFault =>
   (world, nodes) =>
     fault(

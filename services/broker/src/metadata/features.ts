@@ -45,8 +45,11 @@ export const supportedFeatures = {
   tiered_storage: 1,
   /** 1: coordinates and receives scheduled records. */
   scheduled_records: 1,
-  /** 1: responds to probes, and keeps a broker that is reported as slow out of the ISR. */
-  slow_brokers: 1,
+  /**
+   * 1: responds to probes, and keeps a broker that is reported as slow out of the ISR. 2: records that replica in the
+   * partition state, and keeps this field.
+   */
+  slow_brokers: 2,
 } as const satisfies FeatureLevels;
 
 export type Feature = keyof typeof supportedFeatures;

@@ -4,7 +4,7 @@ import { type EpochRange, noLeader, type PartitionState } from './partition-stat
 
 // Every state of a partition is the result of one of these changes. A change keeps each field that it does not name.
 
-type Members = Pick<PartitionState, 'isr' | 'elr' | 'controllerEpoch'>;
+type Members = Pick<PartitionState, 'isr' | 'elr' | 'aside' | 'controllerEpoch'>;
 
 /**
  * What is known about the log of a new leader:
@@ -114,5 +114,7 @@ function derive(before: PartitionState, changes: Partial<PartitionState>): Parti
   assert(after.leader === noLeader || isInSync(after.leader), 'R9: the leader is in the ISR');
   assert(!after.elr.some(({ brokerId }) => isInSync(brokerId)), 'R9: the ISR and the ELR are disjoint');
   assertStartAdvances(before, after);
-  return after;
+  if (after.aside === undefined) return after;
+  const aside = after.aside.filter(({ brokerId }) => !isInSync(brokerId));
+  return { ...after, aside: aside.length > 0 ? aside : undefined };
 }

@@ -16,6 +16,8 @@ export function encodePartitionState(state: PartitionState): Uint8Array {
     isr_epochs: state.isr.map((member) => member.brokerEpoch),
     elr: state.elr.map((member) => member.brokerId),
     elr_epochs: state.elr.map((member) => member.brokerEpoch),
+    aside: state.aside?.map((member) => member.brokerId),
+    aside_epochs: state.aside?.map((member) => member.brokerEpoch),
     controller_epoch: state.controllerEpoch,
     ...(state.recoverTo !== undefined && { recover_to: state.recoverTo }),
     unconfirmed: state.isUnconfirmed || undefined,
@@ -39,6 +41,7 @@ export function decodePartitionState(path: string, data: Uint8Array): PartitionS
     leaderEpoch: fields.integer('leader_epoch'),
     isr: membersOf(fields, 'isr'),
     elr: membersOf(fields, 'elr'),
+    ...(fields.has('aside') && { aside: membersOf(fields, 'aside') }),
     controllerEpoch: fields.integer('controller_epoch'),
     ...(fields.has('recover_to') && { recoverTo: fields.integer('recover_to', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.flag('unconfirmed') && { isUnconfirmed: true }),
@@ -72,7 +75,7 @@ function removedOf(fields: ZnodeFields): ReadonlyMap<number, number> {
   return new Map(fields.names().map((brokerId) => [Number(brokerId), fields.integer(brokerId)]));
 }
 
-function membersOf(fields: ZnodeFields, name: 'isr' | 'elr'): readonly Member[] {
+function membersOf(fields: ZnodeFields, name: 'isr' | 'elr' | 'aside'): readonly Member[] {
   const ids = fields.integers(name);
   const epochs = fields.integers(`${name}_epochs`, 0, Number.MAX_SAFE_INTEGER);
   if (ids.length !== epochs.length) fields.fail(`${name} and ${name}_epochs differ in length`);

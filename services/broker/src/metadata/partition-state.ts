@@ -22,6 +22,12 @@ export interface PartitionState {
    * watermark has not moved since then, so they have all acknowledged records.
    */
   readonly elr: readonly Member[];
+  /**
+   * The replicas that would be in the ISR if they had not been set aside. They cannot be elected, but a leader that is
+   * alone in the ISR waits for them (R12). The reports about a slow broker cannot serve for this, because they end with
+   * their reporters, and before that broker has caught up.
+   */
+  readonly aside?: readonly Member[] | undefined;
   /** Epoch of the controller that wrote the state last. */
   readonly controllerEpoch: number;
   /**

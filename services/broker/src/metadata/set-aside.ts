@@ -12,6 +12,8 @@ export interface ReplicaSet {
   readonly replicas: readonly number[];
   /** The replicas that a reassignment is adding. */
   readonly adding: readonly number[];
+  /** The replicas that a reassignment is removing. */
+  readonly removing: readonly number[];
   readonly isr: readonly Member[];
   readonly minIsr: number;
 }
@@ -30,11 +32,14 @@ export function replicaSetAside(image: MetadataImage, set: ReplicaSet): number |
   const working = others.filter((id) => isWorking(image, set, id, others));
   // A replica that is merely slow is recalled as soon as it may be needed. Recalling a silent one would stop writes.
   const isLeaving = (id: number): boolean => Boolean(brokers.get(id)?.restartsSoon || brokers.get(id)?.inMaintenance);
-  const isRecalled = working.length < others.length || others.some(isLeaving) || set.adding.includes(worst.brokerId);
+  const copiesMin = Math.max(2, set.minIsr);
+  const staying = set.replicas.filter((id) => !set.removing.includes(id));
+  const holdsUpMove =
+    set.adding.includes(worst.brokerId) || (staying.includes(worst.brokerId) && staying.length <= copiesMin);
+  const isRecalled = working.length < others.length || others.some(isLeaving) || holdsUpMove;
   if (isRecalled && worst.stage !== 'silent') return undefined;
 
   const copies = set.isr.filter((member) => working.includes(member.brokerId) && isAlive(image, member));
-  const copiesMin = Math.max(2, set.minIsr);
   const hostsCount = (ids: readonly number[]): number => new Set(ids.map((id) => hostsOf(brokers).get(id))).size;
   const hostsMin = Math.min(copiesMin, hostsCount([...working, worst.brokerId]));
   const areEnough = copies.length >= copiesMin && hostsCount(copies.map(({ brokerId }) => brokerId)) >= hostsMin;

@@ -1,5 +1,7 @@
+import { brokersWithout } from '../metadata/features.ts';
 import { cannotFollow, impairmentsOfReplica, isFailedOrRecovering } from '../metadata/impairments.ts';
-import type { MetadataImage } from '../metadata/metadata-image.ts';
+import { isAlive, type MetadataImage } from '../metadata/metadata-image.ts';
+import type { Member } from '../metadata/partition-state.ts';
 import { type ReplicaSet, replicaSetAside } from '../metadata/set-aside.ts';
 import { currentReports } from '../metadata/slow-brokers.ts';
 import { concerns } from '../metadata/slow-reports.ts';
@@ -15,11 +17,19 @@ export interface Admission {
 
 export const unrestricted: Admission = { excluded: [], recalled: [] };
 
-export function admissionOf(image: MetadataImage, leaderId: number, set: ReplicaSet): Admission {
+export function admissionOf(
+  image: MetadataImage,
+  leaderId: number,
+  set: ReplicaSet,
+  aside: readonly Member[] = [],
+): Admission {
   // Below the minimum, any replica that has caught up is better than none.
   if (set.isr.length < set.minIsr) return unrestricted;
   const key = replicaKey(set.topicId, set.partition);
-  const asideId = replicaSetAside(image, set);
+  const slowId = replicaSetAside(image, set);
+  // A replica that has left the ISR for another reason joins it once, so that the controller records it (R12).
+  const isRecorded = aside.some((member) => member.brokerId === slowId && isAlive(image, member));
+  const asideId = isRecorded || brokersWithout(image.brokers, 'slow_brokers', 2).length > 0 ? slowId : undefined;
   const isImpaired = (id: number): boolean =>
     cannotFollow(impairmentsOfReplica(image.brokers.get(id)?.impairments, key), leaderId, isFailedOrRecovering);
   const isSlow = (id: number): boolean => {

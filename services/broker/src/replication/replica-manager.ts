@@ -302,9 +302,10 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     const topic = this.#image.topics.get(name);
     const image = topic?.partitions[partition];
     if (topic === undefined || image?.state === undefined) return unrestricted;
-    const { replicas, adding, state } = image;
+    const { replicas, adding, removing, state } = image;
     const minIsr = this.#minInSyncOf({ topic: name, partition }, logConfigOf(topic.config));
-    return admissionOf(this.#image, brokerId, { topicId, partition, replicas, adding, isr: state.isr, minIsr });
+    const set = { topicId, partition, replicas, adding, removing, isr: state.isr, minIsr };
+    return admissionOf(this.#image, brokerId, set, state.aside);
   }
 
   /** Replicas that a reassignment is adding do not count, because writes would otherwise wait for the whole copy. */

@@ -12,6 +12,7 @@ import * as change from '../../metadata/partition-change.ts';
 import {
   awaitsMembers,
   effectiveMinIsr,
+  includesMember,
   type Member,
   nextElr,
   noLeader,
@@ -23,7 +24,7 @@ import { confirmedReports, slowBrokers } from '../../metadata/slow-brokers.ts';
 import type { SlowStage } from '../../metadata/slow-reports.ts';
 import { replicaKey } from '../../metadata/znode-codecs.ts';
 import { firstEpochOf } from './first-epoch.ts';
-import { handOver, isImpairedLeader, type ReplicaHealth, withoutImpaired } from './handover.ts';
+import { handOver, isImpairedLeader, type ReplicaHealth, type Roles, withoutImpaired } from './handover.ts';
 import { compareLogs } from './log-comparison.ts';
 
 /** The input to every controller decision: one metadata image and the controller's additional state. */
@@ -85,6 +86,7 @@ interface Candidate {
   readonly replicas: readonly number[];
   /** The subset of `replicas` that a reassignment has added. These replicas may have no records yet. */
   readonly adding: readonly number[];
+  readonly removing: readonly number[];
   readonly minIsr: number;
   readonly unclean: boolean;
   /** Undefined while no replica reports an impairment. */
@@ -130,7 +132,7 @@ export function decidePreferred(view: ClusterView, topic: TopicImage, partition:
 /**
  * The state of a partition whose replicas are reduced to `staying`, in a new leader epoch. Every remaining ISR member
  * has all acknowledged records (R2). Returns undefined if the ISR would shrink to fewer members than
- * `min.insync.replicas` (row 13).
+ * `min.insync.replicas` (row 13), or to one member only because another replica is set aside (R12).
  */
 export function decideWithin(
   view: ClusterView,
@@ -152,6 +154,7 @@ export function decideWithin(
   }
   const isr = state.isr.filter((member) => stays(member) && isUsable(candidate, member));
   if (isr.length < Math.min(candidate.minIsr, state.isr.length)) return undefined;
+  if (isr.length === 1 && state.isr.length > 1 && state.aside?.some(stays)) return undefined;
   const current = isr.find((member) => member.brokerId === state.leader);
   const leader = current ?? bestCandidate(candidate, inReplicaOrder(candidate, isr));
   if (leader === undefined) return undefined;
@@ -166,6 +169,7 @@ function candidateOf(view: ClusterView, topic: TopicImage, partition: number, im
     partition,
     replicas: image.replicas,
     adding: image.adding,
+    removing: image.removing,
     minIsr: effectiveMinIsr(settings.minInsyncReplicas, image.replicas.length - image.adding.length),
     unclean: settings.uncleanLeaderElection,
     health: undefined,
@@ -346,11 +350,23 @@ function remainingIsr(candidate: Candidate, state: PartitionState, leader: Membe
   const hasRestarted = ({ brokerId, brokerEpoch }: Member): boolean =>
     (image.brokers.get(brokerId)?.epoch ?? brokerEpoch) > brokerEpoch;
   if (undamaged.some(hasRestarted)) return undamaged;
-  const { topic, partition, replicas, adding, minIsr } = candidate;
-  const asideId = replicaSetAside(image, { topicId: topic.id, partition, replicas, adding, minIsr, isr: undamaged });
+  const { topic, partition, replicas, adding, removing, minIsr } = candidate;
+  const set = { topicId: topic.id, partition, replicas, adding, removing, minIsr, isr: undamaged };
+  const asideId = replicaSetAside(image, set);
   const stays = (member: Member): boolean =>
     isAlive(image, member) && !stopping.has(member.brokerId) && member.brokerId !== asideId;
   return undamaged.filter((member) => member.brokerId === leader.brokerId || stays(member));
+}
+
+/** A replica stays recorded as set aside until a rule other than its slowness would remove it from the ISR. */
+function asideBeside(candidate: Candidate, before: PartitionState, { leader, isr }: Roles): readonly Member[] {
+  const { view, replicas, health } = candidate;
+  const slow = before.isr.filter(({ brokerId }) => slowStageOf(candidate, brokerId) !== undefined);
+  const aside = [...(before.aside ?? []), ...slow]
+    .filter((member) => !includesMember(isr, member) && isUsable(candidate, member))
+    .filter(({ brokerId }) => replicas.includes(brokerId) && !view.stopping.has(brokerId));
+  if (health === undefined) return aside;
+  return withoutImpaired(health, { leader, isr: [...isr, ...aside] }).filter((member) => aside.includes(member));
 }
 
 function elected(
@@ -361,14 +377,15 @@ function elected(
   reason: DecisionReason,
 ): Decision {
   const { controllerEpoch } = candidate.view;
-  const roles = { leader: leader.brokerId, isr, elr: elrBeside(candidate, before, isr), controllerEpoch };
+  const aside = asideBeside(candidate, before, { leader, isr });
+  const roles = { leader: leader.brokerId, isr, elr: elrBeside(candidate, before, isr), aside, controllerEpoch };
   return { state: change.elect(before, roles, 'running'), reason };
 }
 
 /**
  * A damaged replica is not eligible, regardless of why it left the ISR. The last follower stays eligible even with
  * `min.insync.replicas=1`, because the leader may be dead too, although its session has not expired yet (row 79). A
- * leader that is alive empties the ELR at once.
+ * leader that is alive empties the ELR at once, unless it waits for a replica that is set aside.
  */
 function elrBeside(
   candidate: Candidate,
@@ -449,8 +466,10 @@ function shrink(candidate: Candidate, before: PartitionState, leader: Member): D
   if (before.recoverTo !== undefined && !isDamaged(candidate, leader.brokerId)) {
     return { state: change.endRecovery(before, controllerEpoch), reason: 'recovered' };
   }
-  if (sameMembers(isr, before.isr) && sameMembers(elr, before.elr)) return undefined;
-  return { state: change.shrinkIsr(before, { isr, elr, controllerEpoch }), reason: 'shrunk' };
+  const aside = asideBeside(candidate, before, { leader, isr });
+  if (sameMembers(isr, before.isr) && sameMembers(elr, before.elr) && sameMembers(aside, before.aside ?? []))
+    return undefined;
+  return { state: change.shrinkIsr(before, { isr, elr, aside, controllerEpoch }), reason: 'shrunk' };
 }
 
 function inReplicaOrder(candidate: Candidate, members: readonly Member[]): readonly Member[] {

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { BrokerImage, TopicImage } from '../../metadata/metadata-image.ts';
+import { changeIsr } from '../../metadata/partition-change.ts';
 import type { Member, PartitionState } from '../../metadata/partition-state.ts';
 import { updateRegistration } from '../../metadata/registration.ts';
 import { neighboursOf } from '../../metadata/slow-brokers.ts';
@@ -8,7 +9,7 @@ import { type SlowReport, slowStages } from '../../metadata/slow-reports.ts';
 import type { ModelSession } from '../../metadata/testing/coordinator-model.ts';
 import { type BrokerRegistration, replicaKey } from '../../metadata/znode-codecs.ts';
 import { admissionOf } from '../../replication/isr-admission.ts';
-import { decide, execute, ids, set, threeInSync } from './testing/planned-cluster.ts';
+import { decide, execute, ids, lost, set, threeInSync } from './testing/planned-cluster.ts';
 
 /** One partition, which broker 1 leads. */
 async function stage() {
@@ -20,6 +21,7 @@ async function stage() {
     updateRegistration(cluster.sessions.get(id) as ModelSession, member(id), (before) => ({ ...before, ...change }));
   return {
     register,
+    recorded: () => ids(state().aside),
     key: replicaKey(topic().id, 0),
     setIsr: (...isr: number[]) => set(cluster, { leader: isr[0] as number, isr: isr.map(member) }),
     report: (by: number, about: number, fields: Partial<SlowReport> = {}) => {
@@ -33,12 +35,24 @@ async function stage() {
       for (let round = 0; round < 8; round++) {
         const write = decide(cluster, { minIsr });
         await execute(cluster, write);
-        const { leader, isr } = state();
-        const replicas = { topicId: topic().id, partition: 0, replicas: [1, 2, 3], adding: [], isr, minIsr };
-        const { excluded } = admissionOf(cluster.image, leader, replicas);
+        const { leader, isr, aside } = state();
+        const replicas = {
+          topicId: topic().id,
+          partition: 0,
+          replicas: [1, 2, 3],
+          adding: [],
+          removing: [],
+          isr,
+          minIsr,
+        };
+        const { excluded } = admissionOf(cluster.image, leader, replicas, aside);
         const joining = [1, 2, 3].filter((id) => joins && !ids(isr).includes(id) && !excluded.includes(id));
         if (write === undefined && joining.length === 0) return { leader, isr: ids(isr).toSorted() };
-        if (joining.length > 0) await set(cluster, { leader, isr: [...isr, ...joining.map(member)] });
+        if (joining.length > 0)
+          await set(
+            cluster,
+            changeIsr(state(), { isr: [...isr, ...joining.map(member)], elr: [], controllerEpoch: 5 }, undefined),
+          );
       }
       throw new Error('the controller and the leader undo each other');
     },
@@ -78,6 +92,36 @@ test.each<[string, Partial<BrokerRegistration>]>([
   await register(3, change);
   expect(await settle()).toEqual(following);
 });
+
+test.each<[string, Partial<BrokerRegistration>, number[]]>([
+  ['withdraws its report', { slowReports: [] }, [1]],
+  ['suspects its disk', { impairments: { disk: 'suspected', links: new Map() } }, [1]],
+  ['reports a failed disk', { impairments: { disk: 'failed', links: new Map() } }, []],
+  ['reports a failed link to the leader', { impairments: { disk: undefined, links: new Map([[2, 'failed']]) } }, []],
+  ['reports a damaged log', { damaged: lost }, []],
+])('R12: a replica is recorded as set aside while it would be in the ISR, when it %s', async (_, change, expected) => {
+  const { report, register, settle, recorded } = await stage();
+  await report(1, 1);
+  await settle();
+  await register(1, change);
+  await settle(1, { joins: false });
+  expect(recorded()).toEqual(expected);
+});
+
+test.each([
+  [2, [1]],
+  [1, []],
+])(
+  'R12: a slow replica that catches up is recorded unless a broker has an earlier level than 2: %i',
+  async (level, expected) => {
+    const { report, register, settle, setIsr, recorded } = await stage();
+    await register(3, { features: { slow_brokers: level } });
+    await setIsr(2, 3);
+    await report(1, 1);
+    expect(await settle()).toEqual(aside);
+    expect(recorded()).toEqual(expected);
+  },
+);
 
 test('a slow broker takes the place of a silent one', async () => {
   const { report, settle } = await stage();

@@ -16,6 +16,7 @@ export class FollowerProgress {
   #writtenOffset = -1;
   #replicatedOffset = -1;
   #caughtUpAtMs = Number.NEGATIVE_INFINITY;
+  #advancedAtMs = Number.NEGATIVE_INFINITY;
   #markOffset: number;
   #markedAtMs: number;
   #regressed = false;
@@ -48,12 +49,18 @@ export class FollowerProgress {
     return this.#caughtUpAtMs;
   }
 
+  /** The latest time at which the follower made progress, or had nothing to fetch. */
+  get advancedAtMs(): number {
+    return Math.max(this.#advancedAtMs, this.#caughtUpAtMs);
+  }
+
   fetched(writtenOffset: number, replicatedOffset: number, leaderEndOffset: number, nowMs: number): void {
     this.isFetching = true;
     this.#mayJoin = true;
     // Within one incarnation and epoch, the written offset only decreases when the follower has lost its log and starts
     // again. The replicated offset also decreases when `flush.before.ack` is switched on, until the next sync.
     if (writtenOffset < this.#writtenOffset) this.#regressed = true;
+    if (replicatedOffset > this.#replicatedOffset) this.#advancedAtMs = nowMs;
     this.#writtenOffset = writtenOffset;
     this.#replicatedOffset = replicatedOffset;
     if (replicatedOffset < this.#markOffset) return;

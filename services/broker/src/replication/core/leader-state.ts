@@ -95,6 +95,7 @@ export class LeaderState {
   #unrecorded: EpochRange | undefined;
   /** The recalled followers that the high watermark waits for, although they are not in the ISR yet. */
   #awaited: readonly Member[] = [];
+  #aside: readonly Member[] | undefined;
   #proposeNotBeforeMs = Number.NEGATIVE_INFINITY;
 
   constructor(leadership: Leadership, rules: ReplicationRules, registrations: Registrations, nowMs: number) {
@@ -108,6 +109,7 @@ export class LeaderState {
     this.#registrations = registrations;
     this.#inSync = new IsrWithProposals(leadership.state, leadership.version);
     this.#startedMs = nowMs;
+    this.#aside = leadership.state.aside;
     const { lastBatchEpoch = -1, state } = leadership;
     const hasGap = lastBatchEpoch >= 0 && lastBatchEpoch < state.leaderEpoch - 1;
     if (hasGap) this.#unrecorded = [lastBatchEpoch + 1, state.leaderEpoch - 1];
@@ -147,7 +149,8 @@ export class LeaderState {
     return this.#unrecorded !== undefined && !this.isAlone && highWatermark < this.leadership.epochStartOffset;
   }
 
-  stateObserved({ isr, elr, abandonedEpochs }: PartitionState, version: number): void {
+  stateObserved({ isr, elr, aside, abandonedEpochs }: PartitionState, version: number): void {
+    if (version >= this.#inSync.version) this.#aside = aside;
     if (abandonedEpochs?.[1] === this.#unrecorded?.[1]) this.#unrecorded = undefined;
     this.#inSync.observed(isr, elr, version);
   }
@@ -174,7 +177,7 @@ export class LeaderState {
 
   /** Under constant load, a slow follower would never reach the high watermark, which it needs to join the ISR. */
   awaitRecalled(brokerIds: readonly number[], nowMs: number): void {
-    if (brokerIds.length + this.#awaited.length === 0) return;
+    if (brokerIds.length + this.#awaited.length === 0 && this.#aside === undefined) return;
     const { committed } = this.#inSync;
     const isRecent = (atMs: number): boolean => nowMs - atMs < Math.min(recalledLagMsMax, this.#rules.lagTimeMaxMs);
     // A new leader without followers would commit single copies before it has learned the lag.
@@ -185,7 +188,20 @@ export class LeaderState {
         if (member.brokerEpoch < 0 || includesMember(committed, member)) return false;
         const progress = this.#progressOf(member);
         return isLeftAlone || (progress?.isFetching && isRecent(progress.caughtUpAtMs));
-      });
+      })
+      .concat(this.#secondCopies(committed, nowMs));
+  }
+
+  /**
+   * R12: the replicas that are set aside, if the leader would otherwise commit single copies. Their lag is no reason to
+   * give them up, because it has grown while nothing waited for them. Only a lack of progress is.
+   */
+  #secondCopies(isr: readonly Member[], nowMs: number): readonly Member[] {
+    if (isr.length > 1 || this.#aside === undefined) return [];
+    return this.#aside.filter((member) => {
+      const advancedAtMs = this.#progressOf(member)?.advancedAtMs ?? this.#startedMs;
+      return nowMs - advancedAtMs <= this.#rules.lagTimeMaxMs;
+    });
   }
 
   /**
@@ -268,7 +284,7 @@ export class LeaderState {
     const joining = this.#joining(highWatermark);
     // A new incarnation replaces the earlier one.
     const isr = [...kept.filter((m) => !joining.some((j) => j.brokerId === m.brokerId)), ...joining];
-    const elr = this.#eligibleBeside(isr);
+    const elr = this.#eligibleBeside(isr, nowMs);
     const haveMatched =
       (elr.length === 0 && this.#replicatedBy(isr, log) >= this.leadership.epochStartOffset) ||
       (this.#endOfShortestLog(log) ?? 0) > highWatermark;
@@ -348,10 +364,10 @@ export class LeaderState {
   /**
    * KIP-966: a member that leaves the ISR remains eligible if the ISR is then below `min.insync.replicas`, because the
    * high watermark stops advancing. Once the ISR is large enough again, replicas outside it are no longer needed as
-   * leader and are no longer complete.
+   * leader and are no longer complete. While the leader waits for a second copy, that member has the only other one.
    */
-  #eligibleBeside(isr: readonly Member[]): readonly Member[] {
-    if (isr.length >= this.minInSync) return [];
+  #eligibleBeside(isr: readonly Member[], nowMs: number): readonly Member[] {
+    if (isr.length >= this.minInSync && this.#secondCopies(isr, nowMs).length === 0) return [];
     const candidates = [...this.#inSync.eligible];
     for (const member of this.#inSync.committed) {
       if (!includesMember(candidates, member)) candidates.push(member);
