@@ -46,6 +46,7 @@ import { reportImpairments } from './start/impairments.ts';
 import { bindPorts } from './start/listeners.ts';
 import { openBudget, watchMemory } from './start/memory.ts';
 import { prepareMaintenance, readinessOf, restartCheckOf, shareReadiness } from './start/operations.ts';
+import { renewLogEnds } from './start/log-end-reports.ts';
 import { limitReplicaWait } from './start/replica-wait.ts';
 import { type Replication, replicate } from './start/replication.ts';
 import { createHandlers, type ServingParts, serve } from './start/requests.ts';
@@ -168,6 +169,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   const replication = replicate(context, cluster, logs, rpc);
   const probe = shareReadiness(context, cluster, replication, watchFaults(context, cluster, replication, disk, rpc));
   limitReplicaWait(context, cluster);
+  renewLogEnds(context, cluster);
   const control = prepareController(context, cluster, replication.peers);
   const rules = clientRulesOf(context, cluster.publisher, links.gate);
   const parts = coordinate(context, { cluster, replication, control }, rules);

@@ -45,7 +45,9 @@ export function parseArguments(argv: readonly string[]) {
         someOf('directories', values.directories, ['1', '2'])
           .map((count) => ({ role, outage, directories: Number(count) }))
           .filter(({ directories }) => role !== 'coordinator' || directories === 1)
-          .filter(({ directories }) => outage !== 'working' || (role === 'broker' && directories === 1))
+          .filter(
+            ({ directories }) => !['working', 'aside'].includes(outage) || (role === 'broker' && directories === 1),
+          )
           .filter(({ directories }) => role !== 'store' || (storeOutages.includes(outage) && directories === 1))
           .filter(() => role !== 'host' || outage === 'stopped' || outage === 'killed'),
       ),

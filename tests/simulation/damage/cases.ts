@@ -11,8 +11,9 @@ export const roles = ['broker', 'coordinator', 'host', 'store'] as const;
  * after node 3 of the victim's role has missed the last changes, so that only the victim and node 2 have them.
  * `powerless`: like `lagging`, but all unsynced writes are lost, so that the brokers depend on their journals.
  * `working`: like `lagging`, with scheduled records, and a share group whose workers have crashed among their jobs.
+ * `aside`: the whole cluster is killed while broker 3 is set aside for its slow disk, so that the ISRs have two members.
  */
-export const outages = ['alone', 'stopped', 'killed', 'lagging', 'powerless', 'working'] as const;
+export const outages = ['alone', 'stopped', 'killed', 'lagging', 'powerless', 'working', 'aside'] as const;
 /**
  * The store loses objects `alone` under a running cluster, or while the cluster is `stopped`. With `killed`, it also
  * refuses writes for a while after the restart, so that the damage lasts.
@@ -27,8 +28,9 @@ export const volumeFaults = ['swapped', 'failed', 'unmounted'] as const;
 /**
  * `unreadable`: a segment has a bad sector. `clock`: the wall clock of the host is eight days ahead or behind.
  * `whole-host`: a fault of `host-faults.ts` hits all nodes of a host. `disaster`: one of `store-disasters.ts`.
+ * `unchecked-epoch`: `flipped-epoch`, and the files that would reveal it are lost.
  */
-export const machineFaults = ['unreadable', 'clock', 'whole-host', 'disaster'] as const;
+export const machineFaults = ['unreadable', 'clock', 'whole-host', 'disaster', 'unchecked-epoch'] as const;
 
 export interface Situation {
   readonly role: (typeof roles)[number];

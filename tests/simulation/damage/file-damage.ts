@@ -94,6 +94,18 @@ export function damaged(image: DiskImage, target: Target, kind: DamageKind, back
   return result;
 }
 
+/** Flips one bit in the epoch of a segment's last batch, and removes the checkpoint and the journal that refute it. */
+export function withUncheckedEpoch(image: DiskImage, path: string, bit = 8): DiskImage {
+  const entry = image.get(path);
+  if (entry?.kind !== 'file' || !isSegment(entry.bytes)) return image;
+  const bytes = Buffer.from(entry.bytes);
+  const position = startOfLastItem(bytes) + batchLayout.partitionLeaderEpoch;
+  bytes.writeInt32BE(bytes.readInt32BE(position) ^ (1 << bit), position);
+  const isEvidence = (file: string): boolean =>
+    file.endsWith('.journal') || (isWithin(file, directoryOf(path)) && file.includes('epoch'));
+  return new Map([...image].filter(([file]) => !isEvidence(file))).set(path, { ...entry, bytes });
+}
+
 /** The next file with the same name and other content, which belongs to another log or data directory. */
 function namesakeOf(image: DiskImage, path: string): ImageEntry | undefined {
   const name = path.slice(directoryOf(path).length);

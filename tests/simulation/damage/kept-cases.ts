@@ -23,6 +23,7 @@ const rows: readonly Row[] = [
   ['broker', 'lagging', 'first', 'swapped', '/data', 2],
   ['broker', 'lagging', 'first', 'unmounted', '/data2', 2],
   ['broker', 'lagging', 'first', 'flipped-epoch', '*.log'],
+  ['broker', 'aside', 'first', 'unchecked-epoch', '/data/__consumer_offsets-0/00000000000000000000.log'],
   ['broker', 'killed', 'first', 'foreign', '/data/events-0/00000000000000000000.log'],
   ['broker', 'killed', 'first', 'foreign', '/data/__consumer_offsets-0/00000000000000000000.log'],
   ['broker', 'stopped', 'first', 'foreign', '/data/log-manifest', 2],

@@ -11,7 +11,7 @@ import {
   type Situation,
   volumeFaults,
 } from './cases.ts';
-import { type Backups, changedPaths, type DamageKind, damaged, targetsOn } from './file-damage.ts';
+import { type Backups, changedPaths, type DamageKind, damaged, targetsOn, withUncheckedEpoch } from './file-damage.ts';
 import { electPreferred, leadQuorum, victimId, writeLastChanges, writePast } from './history.ts';
 import { type HostPast, hostCaseOf, hostCasePaths, playHostFault, prepareHosts } from './host-faults.ts';
 import type { Ledger } from './ledger.ts';
@@ -71,8 +71,10 @@ export class DamageCases {
     for (const path of situation.directories === 2 ? dataDirectories : []) {
       cases.push(...volumeFaults.flatMap((damage) => orders.map((order) => ({ ...situation, order, damage, path }))));
     }
-    for (const path of [...image.keys()].filter((each) => each.endsWith('.log')))
+    for (const path of [...image.keys()].filter((each) => each.endsWith('.log'))) {
       cases.push({ ...situation, order: 'first', damage: 'unreadable', path });
+      for (const order of orders) cases.push({ ...situation, order, damage: 'unchecked-epoch', path });
+    }
     return { cases, skipped };
   }
 
@@ -239,7 +241,9 @@ async function runIntoOutage(machines: Machines, past: Past, situation: Situatio
     machines.kill([hostOf(situation, 3)]);
     if (role === 'broker') await machines.until('broker 3 has left the ISR', () => machines.areInSync([1, 2]));
   }
+  if (outage === 'aside') await setAside(machines, ledger);
   await writeLastChanges(machines, ledger);
+  if (outage === 'aside') await machines.until('broker 3 is in no ISR', () => machines.areInSync([1, 2]));
   if (ledger.queue !== undefined) await workAndCrash(machines, ledger.queue, 'kafka');
   if (ledger.scheduled !== undefined) await scheduleSome(machines, ledger.scheduled);
   if (outage === 'stopped') await machines.stopAll();
@@ -249,6 +253,13 @@ async function runIntoOutage(machines: Machines, past: Past, situation: Situatio
   return { saved: machines.save(), ledger, backups };
 }
 
+async function setAside(machines: Machines, ledger: Ledger): Promise<void> {
+  const { disk } = machines.node('b3');
+  disk.times = { ...disk.times, sync: { minMs: 300, meanMs: 300 } };
+  for (let round = 0; round < 20 && !machines.areInSync([1, 2]); round++)
+    await machines.complete('a slow write ends', new Writes(machines, ledger).send({ changed: `slow ${round}` }));
+}
+
 function damageVictim(machines: Machines, chosen: Case, backups: Backups): void {
   const { disk } = machines.node(victimOf(chosen));
   if (chosen.damage === 'swapped') disk.volume(dataDirectories[0]).swapWith(disk.volume(dataDirectories[1]));
@@ -256,6 +267,7 @@ function damageVictim(machines: Machines, chosen: Case, backups: Backups): void 
   else if (chosen.damage === 'unreadable')
     disk.spoilSector(chosen.path, disk.contentOf(chosen.path).length >> 1, 'fails');
   else if (chosen.damage === 'unmounted') disk.volume(chosen.path).unmount();
+  else if (chosen.damage === 'unchecked-epoch') disk.restore(withUncheckedEpoch(disk.image(), chosen.path));
   else {
     const image = disk.image();
     const target = targetsOn(image).find(({ name }) => name === chosen.path);

@@ -2,6 +2,7 @@ import type { Mutant } from './mutant.ts';
 
 const broker = 'services/broker/src/';
 const test = 'tests/simulation/replication/restarted-replicas.test.ts';
+const bestLog = 'tests/simulation/replication/best-log.test.ts';
 const olderCopy = 'tests/simulation/storage/older-copy.test.ts';
 
 /** The two defences against a replica whose log is shorter or older without a trace. */
@@ -27,10 +28,34 @@ export const electionMutants: readonly Mutant[] = [
   {
     name: 'elect-a-log-with-a-corrupt-epoch',
     file: `${broker}controller/core/log-comparison.ts`,
-    line: 'return present.filter((each) => !corrupt.includes(each));',
-    wrong: 'return present;',
+    line: 'return { corrupt: idsOf(ahead), witnesses };',
+    wrong: 'return onlyDamaged;',
     guard: 'row 66',
     test: 'tests/simulation/storage/corrupt-epochs.test.ts',
+  },
+  {
+    name: 'ignore-the-witnesses-of-a-future-epoch',
+    file: `${broker}controller/core/log-comparison.ts`,
+    line: 'witnesses.push(id);',
+    wrong: '',
+    guard: 'row 66',
+    test: 'tests/simulation/storage/corrupt-epochs.test.ts',
+  },
+  {
+    name: 'elect-any-live-replica-uncleanly',
+    file: `${broker}controller/core/unclean-election.ts`,
+    line: 'return logs.filter((log) => bestFirst(log, logs[0] as LiveLog) === 0);',
+    wrong: 'return all;',
+    guard: 'row 22',
+    test: bestLog,
+  },
+  {
+    name: 'elect-uncleanly-by-outdated-log-ends',
+    file: `${broker}controller/core/leader-election.ts`,
+    line: 'if (view.isUncleanRequested) return false;',
+    wrong: 'return false;',
+    guard: 'row 22',
+    test: bestLog,
   },
   {
     name: 'truncate-on-the-word-of-any-leader',

@@ -50,6 +50,8 @@ export const supportedFeatures = {
    * partition state, and keeps this field.
    */
   slow_brokers: 2,
+  /** 1: reports its log end offsets again when one of its partitions has no leader. */
+  current_log_ends: 1,
 } as const satisfies FeatureLevels;
 
 export type Feature = keyof typeof supportedFeatures;

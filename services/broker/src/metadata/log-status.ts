@@ -1,5 +1,7 @@
-import type { LogEnd } from './log-ends.ts';
-import { isAlive, type MetadataImage, topicById } from './metadata-image.ts';
+import { supports } from './features.ts';
+import { emptyLogEnd, type LogEnd } from './log-ends.ts';
+import { type BrokerImage, isAlive, type MetadataImage, type PartitionImage, topicById } from './metadata-image.ts';
+import { noLeader } from './partition-state.ts';
 import { type BrokerRegistration, replicaKey } from './znode-codecs.ts';
 
 /**
@@ -35,6 +37,23 @@ export function reportedLog(
 ): ReportedStatus {
   const damage = broker?.damaged.size ? broker.damaged.get(replicaKey(topicId, partition)) : undefined;
   return damage === undefined ? intact : { status: logStatusOf(damage), intactEnd: damage };
+}
+
+/** The end of a log, including a damaged part. Undefined if the broker does not report its log end offsets. */
+export function reportedEnd({ logEnds }: BrokerRegistration, topicId: string, partition: number): LogEnd | undefined {
+  return logEnds && (logEnds.get(topicId)?.get(partition) ?? emptyLogEnd);
+}
+
+/** Whether the log may have grown since its end was reported, which it can do only while there is a leader. */
+export function isEndOutdated({ epoch, logEndsZxid = 0 }: BrokerImage, { state, stateZxid }: PartitionImage): boolean {
+  return state?.leader !== noLeader || Math.max(epoch, logEndsZxid) < stateZxid;
+}
+
+/** Whether the broker is about to report the end of this log again, provided that the partition has no leader. */
+export function isEndDue(broker: BrokerImage | undefined, partition: PartitionImage): boolean {
+  return (
+    broker?.logEnds !== undefined && supports(broker.features, 'current_log_ends') && isEndOutdated(broker, partition)
+  );
 }
 
 /** The number of live ISR members with an intact log, without the given broker. */

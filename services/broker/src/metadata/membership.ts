@@ -51,7 +51,7 @@ export interface MembershipOptions {
   /** Connects to the coordinators. May take as long as necessary. */
   readonly openSession: (signal: AbortSignal) => Promise<CoordinatorSession>;
   readonly identity: BrokerIdentity;
-  /** The end offsets of this broker's logs. Read for each registration. */
+  /** The end offsets of this broker's logs. Read for each registration, and by `reportLogEnds`. */
   readonly logEnds?: () => LogEnds;
   /** From the data directory; undefined when the directory is new. */
   readonly clusterId: string | undefined;
@@ -155,7 +155,12 @@ export class ClusterMembership {
 
   /** Publishes which replicas refuse to truncate their logs, so that the controller replaces their leaders. */
   async reportRefusals(refusals: TruncationRefusals): Promise<void> {
-    await this.#changeIdentity({ refusals });
+    await Promise.all([this.#changeIdentity({ refusals }), refusals.size > 0 && this.reportLogEnds()]);
+  }
+
+  /** Publishes the current ends of this broker's logs, so that an election can compare them. */
+  async reportLogEnds(): Promise<void> {
+    await this.#changeIdentity({ logEndsZxid: this.#options.publisher.image.zxid });
   }
 
   /** Publishes that this incarnation no longer waits for the missing replicas of its partitions. */
@@ -193,7 +198,10 @@ export class ClusterMembership {
   async #publishIdentity(session: CoordinatorSession, self: Member): Promise<void> {
     await updateRegistration(session, self, (registration) => {
       const { damaged, refusals, inMaintenance, impairments, hasWaited, slowReports, restartsSoon } = this.#identity;
-      return { ...registration, damaged, refusals, inMaintenance, impairments, hasWaited, slowReports, restartsSoon };
+      const reports = { damaged, refusals, inMaintenance, impairments, hasWaited, slowReports, restartsSoon };
+      const { logEndsZxid } = this.#identity;
+      const logEnds = logEndsZxid === registration.logEndsZxid ? registration.logEnds : this.#options.logEnds?.();
+      return { ...registration, ...reports, logEnds, logEndsZxid };
     });
   }
 

@@ -40,10 +40,12 @@ export interface BrokerRegistration extends BrokerLocation {
   /** The features that the broker's release supports. */
   readonly features: FeatureLevels;
   /**
-   * The log end offsets at the time when this incarnation registered, for elections among restarted replicas (row 66).
+   * The log end offsets for elections that compare logs (row 66), as of the registration or of `logEndsZxid`.
    * Undefined for earlier releases, and if the offsets do not fit into the znode.
    */
   readonly logEnds?: LogEnds | undefined;
+  /** The zxid of the broker's metadata when it last renewed `logEnds`. */
+  readonly logEndsZxid?: number | undefined;
   /** The broker epoch with which this process first registered, if its session has expired since. */
   readonly firstEpoch?: number | undefined;
   readonly refusals?: TruncationRefusals | undefined;
@@ -104,6 +106,7 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
     restarts_soon: broker.restartsSoon || undefined,
     ...encodeFeatures(broker.features),
     log_ends: broker.logEnds && encodeLogEnds(broker.logEnds),
+    log_ends_zxid: broker.logEndsZxid,
     first_epoch: broker.firstEpoch,
     ignores_case: broker.ignoresCase || undefined,
     waited: broker.hasWaited || undefined,
@@ -129,6 +132,7 @@ export function decodeBroker(path: string, data: Uint8Array): BrokerRegistration
     ...(fields.flag('restarts_soon') && { restartsSoon: true }),
     features: decodeFeatures(fields),
     ...(fields.has('log_ends') && { logEnds: decodeLogEnds(fields.object('log_ends')) }),
+    ...(fields.has('log_ends_zxid') && { logEndsZxid: fields.integer('log_ends_zxid', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.has('first_epoch') && { firstEpoch: fields.integer('first_epoch', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.flag('ignores_case') && { ignoresCase: true }),
     ...(fields.flag('waited') && { hasWaited: true }),

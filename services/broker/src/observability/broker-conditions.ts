@@ -14,7 +14,7 @@ import type { DataDisks } from '../log/directories/data-disks.ts';
 import type { LogName } from '../log/log-manager-options.ts';
 import { type LogStatus, reportedLog } from '../metadata/log-status.ts';
 import type { ClusterMembership } from '../metadata/membership.ts';
-import type { MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
+import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { noLeader } from '../metadata/partition-state.ts';
 import type { HostedPartition } from '../replication/hosted-partition.ts';
@@ -204,15 +204,21 @@ function leaderlessPartitions(image: MetadataImage): string | undefined {
 const electionOverride =
   'if a broker will not return, kafka-leader-election.sh --election-type unclean elects the best available replica, which may lack acknowledged records';
 
+const futureEpoch =
+  "ends in a leader epoch that the partition has not reached, so it is corrupt, or the coordinators were restored without 'naru coordinator recover'";
+
 /** The brokers that must return before a leader can be elected. */
 function causeOf(image: MetadataImage, topic: TopicImage, index: number): string {
-  const { state, replicas } = topic.partitions[index] ?? { state: undefined, replicas: [] };
+  const partitionImage = topic.partitions[index] as PartitionImage;
+  const { state, replicas } = partitionImage;
   const { brokers } = image;
   const members = [...(state?.isr ?? []), ...(state?.elr ?? [])];
   const leaderEpoch = state?.leaderEpoch ?? -1;
-  const { best, absent } = compareLogs(image, { topicId: topic.id, partition: index, leaderEpoch, members, minIsr: 1 });
+  const compared = { topicId: topic.id, partition: index, partitionImage, leaderEpoch, members, minIsr: 1 };
+  const { best, absent, corrupt } = compareLogs(image, compared);
   const purpose = best[0] === undefined ? '' : `, to compare logs with broker ${best[0].brokerId}`;
   if (absent.length > 0) return `(waits for ${list('broker', absent)}${purpose})`;
+  if (corrupt.length > 0) return `(the log on ${list('broker', corrupt)} ${futureEpoch})`;
   const statusAt = (id: number): LogStatus => reportedLog(brokers.get(id), topic.id, index).status;
   const offline = replicas.filter((id) => statusAt(id) === 'offline');
   if (offline.length > 0) return `(its data directory is offline on ${list('broker', offline)})`;

@@ -21,6 +21,7 @@ const startOrder = [
   'slow host monitor',
   'recall',
   'wait for replicas',
+  'reports of log ends',
   'controller',
   'groups',
   'transactions',

@@ -1,6 +1,6 @@
 import { brokersWithout, supports } from '../../metadata/features.ts';
 import { impairmentsOfReplica } from '../../metadata/impairments.ts';
-import { type ReportedStatus, reportedLog } from '../../metadata/log-status.ts';
+import { isEndDue, type ReportedStatus, reportedLog } from '../../metadata/log-status.ts';
 import {
   isAlive,
   type MetadataImage,
@@ -25,7 +25,8 @@ import type { SlowStage } from '../../metadata/slow-reports.ts';
 import { replicaKey } from '../../metadata/znode-codecs.ts';
 import { firstEpochOf } from './first-epoch.ts';
 import { handOver, isImpairedLeader, type ReplicaHealth, type Roles, withoutImpaired } from './handover.ts';
-import { compareLogs } from './log-comparison.ts';
+import { type ComparedPartition, compareLogs } from './log-comparison.ts';
+import { bestLiveLogs, type LiveLog } from './unclean-election.ts';
 
 /** The input to every controller decision: one metadata image and the controller's additional state. */
 export interface ClusterView {
@@ -45,6 +46,8 @@ export interface ClusterView {
   /** The host on which this process last saw each broker, including the absent ones. */
   readonly lastHosts?: ReadonlyMap<number, string>;
   readonly settingsOf: (topic: TopicImage) => PartitionSettings;
+  /** An operator has requested an unclean election, which then waits for no replica. */
+  readonly isUncleanRequested?: boolean;
 }
 
 export interface PartitionSettings {
@@ -171,7 +174,7 @@ function candidateOf(view: ClusterView, topic: TopicImage, partition: number, im
     adding: image.adding,
     removing: image.removing,
     minIsr: effectiveMinIsr(settings.minInsyncReplicas, image.replicas.length - image.adding.length),
-    unclean: settings.uncleanLeaderElection,
+    unclean: settings.uncleanLeaderElection || view.isUncleanRequested === true,
     health: undefined,
   };
   const impairmentsOf = (brokerId: number) => {
@@ -243,8 +246,8 @@ function initialState(candidate: Candidate): Decision | undefined {
  *    (KIP-966).
  * 3. The most recent log among a sufficient number of restarted members. See `compareLogs`. Fewer members are
  *    sufficient when the wait for the others has ended.
- * 4. With `unclean.leader.election.enable`, the most recent log among fewer restarted members, or else any live
- *    replica. Acknowledged records may be lost.
+ * 4. With `unclean.leader.election.enable`, the most recent log among all live replicas. Acknowledged records may be
+ *    lost.
  */
 function electLeader(candidate: Candidate, state: PartitionState): Decision | undefined {
   const usable = inReplicaOrder(candidate, state.isr).filter((member) => isUsable(candidate, member));
@@ -252,17 +255,50 @@ function electLeader(candidate: Candidate, state: PartitionState): Decision | un
   if (inSync !== undefined) {
     return elected(candidate, state, inSync, remainingIsr(candidate, state, inSync), 'elected');
   }
-  const members = inReplicaOrder(candidate, [...state.isr, ...state.elr]);
-  const eligible = bestCandidate(candidate, runningMembers(candidate, members));
+  const compared = comparedOf(candidate, state);
+  const eligible = bestCandidate(candidate, runningMembers(candidate, compared.members));
   if (eligible !== undefined) return elected(candidate, state, eligible, [eligible], 'elected-eligible');
-  const { view, topic, partition, minIsr } = candidate;
-  const { best, missingCount } = compareLogs(view.image, { ...state, topicId: topic.id, partition, members, minIsr });
+  const { best, missingCount } = compareLogs(candidate.view.image, compared);
   const returned = bestCandidate(candidate, best);
   if (returned !== undefined && missingCount === 0) return electedAlone(candidate, state, returned, 'compared');
   if (returned && hasWaitEnded(candidate, returned)) return electedAlone(candidate, state, returned, 'uncompared');
-  const unclean = candidate.unclean ? (returned ?? bestCandidate(candidate, liveReplicas(candidate))) : undefined;
-  if (unclean !== undefined) return electedAlone(candidate, state, unclean, 'unclean');
-  return offline(candidate, state);
+  const unclean = candidate.unclean ? bestLiveLog(candidate, compared, best) : undefined;
+  if (unclean === undefined || awaitsBetterLog(candidate, compared, unclean)) return offline(candidate, state);
+  return electedUnclean(candidate, state, unclean);
+}
+
+function comparedOf(candidate: Candidate, state: PartitionState): ComparedPartition {
+  const { topic, partition, minIsr } = candidate;
+  const members = inReplicaOrder(candidate, [...state.isr, ...state.elr]);
+  const partitionImage = topic.partitions[partition] as PartitionImage;
+  return { ...state, topicId: topic.id, partition, partitionImage, members, minIsr };
+}
+
+function bestLiveLog(
+  candidate: Candidate,
+  compared: ComparedPartition,
+  members: readonly Member[],
+): LiveLog | undefined {
+  const { view, replicas, adding } = candidate;
+  const settledFirst = replicas.toSorted((a, b) => Number(adding.includes(a)) - Number(adding.includes(b)));
+  return bestCandidate(candidate, bestLiveLogs(view.image, compared, settledFirst, members));
+}
+
+/**
+ * An automatic unclean election waits until the live replicas have reported their current log ends. A broker with a new
+ * disk is often the first to start, so an empty log also waits for the absent replicas, up to `recovery.wait.max.ms`.
+ */
+function awaitsBetterLog({ view, replicas }: Candidate, { partitionImage }: ComparedPartition, best: LiveLog): boolean {
+  if (view.isUncleanRequested) return false;
+  const { brokers } = view.image;
+  const awaitsAbsent = !best.mayHaveRecords && !best.isMember && !brokers.get(best.brokerId)?.hasWaited;
+  return replicas.some((id) => (brokers.has(id) ? isEndDue(brokers.get(id), partitionImage) : awaitsAbsent));
+}
+
+/** If the last epoch of the log is corrupt, the epochs continue after it, because its records are intact. */
+function electedUnclean(candidate: Candidate, state: PartitionState, log: LiveLog): Decision {
+  const before = { ...state, leaderEpoch: Math.max(state.leaderEpoch, log.lastEpoch) };
+  return electedAlone(candidate, before, { brokerId: log.brokerId, brokerEpoch: log.brokerEpoch }, 'unclean');
 }
 
 /**
@@ -297,29 +333,26 @@ function refusingFollower({ view, topic, partition, replicas }: Candidate, state
 
 /**
  * Removes a leader that lacks records that a follower considers committed (row 67). If the leader was the last member,
- * the follower is the best known replica, but its log is not proven to be complete.
+ * the best other replica is elected, but its log is not proven to be complete.
  */
 function replaceLeader(candidate: Candidate, state: PartitionState, follower: Member): Decision | undefined {
   const isr = state.isr.filter(({ brokerId }) => brokerId !== state.leader);
-  if (isr.length + state.elr.length === 0) return electedAlone(candidate, state, follower, 'unclean');
+  if (isr.length + state.elr.length === 0) {
+    // An earlier release does not report its log end with the refusal.
+    const isComparable = supports(candidate.view.image.brokers.get(follower.brokerId)?.features, 'current_log_ends');
+    const replicas = isComparable ? candidate.replicas.filter((id) => id !== state.leader) : [follower.brokerId];
+    const best = bestLiveLog({ ...candidate, replicas }, comparedOf(candidate, state), [follower]);
+    return best && electedUnclean(candidate, state, best);
+  }
   // The ISR is never empty (R9), and the logs of ELR members are equally complete.
   return electLeader(candidate, isr.length > 0 ? { ...state, isr } : { ...state, isr: state.elr, elr: [] });
-}
-
-function liveReplicas(candidate: Candidate): readonly Member[] {
-  const { image } = candidate.view;
-  const { replicas, adding } = candidate;
-  const settled = [...replicas.filter((id) => !adding.includes(id)), ...adding];
-  const live = settled.flatMap((brokerId) => memberOf(image, brokerId) ?? []);
-  const intact = live.filter((member) => !isDamaged(candidate, member.brokerId));
-  return intact.length > 0 ? intact : live.filter((member) => logOf(candidate, member.brokerId).status !== 'offline');
 }
 
 /**
  * A broker in maintenance mode is elected only if no other candidate exists. Below it rank a slow broker, an impaired
  * or silent broker, and a broker that is shutting down, in this order.
  */
-function bestCandidate(candidate: Candidate, members: readonly Member[]): Member | undefined {
+function bestCandidate<Choice extends Member>(candidate: Candidate, members: readonly Choice[]): Choice | undefined {
   return [...members].sort((a, b) => reluctance(candidate, a) - reluctance(candidate, b))[0];
 }
 

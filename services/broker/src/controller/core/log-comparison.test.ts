@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Member, noLeader } from '../../metadata/partition-state.ts';
 import { updateRegistration } from '../../metadata/registration.ts';
@@ -59,6 +60,17 @@ describe('an election among restarted members (row 66)', () => {
     expect(decide(cluster, { minIsr })).toMatchObject({ reason: 'elected-returned', after: { leader } });
   });
 
+  it.each([1, 2])(
+    'never elects a damaged log with a future epoch of two members, min.insync.replicas=%i',
+    async (minIsr) => {
+      const { cluster, members } = await allKilled();
+      await set(cluster, { isr: [members[1], members[2]] as Member[] });
+      await cluster.start(1, { ...endingAt(100, 260), damaged: damagedTo(100, { leaderEpoch: 260 }) });
+      await cluster.start(2, endingAt(100));
+      expect(decide(cluster, { minIsr })).toMatchObject({ reason: 'elected-returned', after: { leader: 2 } });
+    },
+  );
+
   it('ends that wait after recovery.wait.max.ms', async () => {
     const { cluster } = await allKilled();
     await cluster.start(1, { ...endingAt(100, 260), hasWaited: true });
@@ -117,6 +129,24 @@ describe('an election among restarted members (row 66)', () => {
   });
 });
 
+it('an unclean election keeps as many records as any live replica has intact (row 22)', async () => {
+  // Each log is a prefix of one history, in which an epoch has three records.
+  const log = fc.record({ length: fc.nat(12), fault: fc.constantFrom('none', 'damaged', 'epoch') });
+  const property = fc.asyncProperty(fc.tuple(log, log, log), async (logs) => {
+    const { cluster } = await allKilled();
+    for (const [index, { length, fault }] of logs.entries()) {
+      const leaderEpoch = fault === 'epoch' && length > 0 ? 260 : Math.floor((length - 1) / 3);
+      const damaged = fault === 'damaged' ? damagedTo(length, { leaderEpoch, beyondRecoveryPoint: false }) : new Map();
+      await cluster.start(index + 1, { ...endingAt(length, leaderEpoch), damaged, directoryId: 'new' });
+    }
+    const elected = logs[(decide(cluster, { unclean: true })?.after.leader ?? 0) - 1];
+    expect(elected?.length).toBe(Math.max(...logs.map(({ length }) => length)));
+    if (logs.some(({ length, fault }) => length > 0 && length === elected?.length && fault === 'none'))
+      expect(elected?.fault).toBe('none');
+  });
+  await fc.assert(property, { seed: 22, numRuns: 200 });
+});
+
 describe('a follower that refuses to truncate its log (row 67)', () => {
   async function refuse(cluster: ClusterModel, brokerId: number, versionsAgo = 0): Promise<void> {
     const version = (cluster.image.topics.get('t')?.partitions[0]?.stateVersion ?? 0) - versionsAgo;
@@ -145,6 +175,15 @@ describe('a follower that refuses to truncate its log (row 67)', () => {
     const { cluster, members } = await threeInSync();
     await set(cluster, { leader: 1, isr: [members[1] as Member] });
     await refuse(cluster, 3);
+    expect(decide(cluster)).toMatchObject({ reason: 'elected-unclean', after: { leader: 3 } });
+  });
+
+  it('gives way to a longer log when the leader was the only member', async () => {
+    const { cluster, members } = await threeInSync();
+    await set(cluster, { leader: 1, isr: [members[1] as Member] });
+    await cluster.bounce(2, endingAt(50));
+    await cluster.bounce(3, endingAt(100));
+    await refuse(cluster, 2);
     expect(decide(cluster)).toMatchObject({ reason: 'elected-unclean', after: { leader: 3 } });
   });
 

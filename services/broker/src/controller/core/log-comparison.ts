@@ -1,6 +1,6 @@
 import { compareLogEnds, emptyLogEnd, type LogEnd } from '../../metadata/log-ends.ts';
-import { reportedLog } from '../../metadata/log-status.ts';
-import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import { isEndDue, reportedEnd, reportedLog } from '../../metadata/log-status.ts';
+import type { MetadataImage, PartitionImage } from '../../metadata/metadata-image.ts';
 import { isAbandoned, type Member, type PartitionState } from '../../metadata/partition-state.ts';
 
 /** A member of the ISR or the ELR whose broker has restarted with the same data directory. */
@@ -20,11 +20,14 @@ export interface LogComparison {
   readonly missingCount: number;
   /** The brokers that have not returned and whose logs may be complete. */
   readonly absent: readonly number[];
+  /** The members that were left out, because their logs end in an epoch that the partition has not reached. */
+  readonly corrupt: readonly number[];
 }
 
 export interface ComparedPartition extends Pick<PartitionState, 'leaderEpoch' | 'abandonedEpochs' | 'firstEpoch'> {
   readonly topicId: string;
   readonly partition: number;
+  readonly partitionImage: PartitionImage;
   /** The members of the ISR and the ELR. */
   readonly members: readonly Member[];
   readonly minIsr: number;
@@ -59,9 +62,8 @@ export function compareLogs(image: MetadataImage, compared: ComparedPartition): 
     if (hasLostDirectory || status === 'lost' || status === 'offline') continue;
     if (broker === undefined) absent.push(brokerId);
     else if (broker.epoch >= brokerEpoch && broker.directoryId === directory.directoryId) {
-      const reported = broker.logEnds && (broker.logEnds.get(compared.topicId)?.get(compared.partition) ?? emptyLogEnd);
       const member = { brokerId, brokerEpoch: broker.epoch };
-      const end = intactEnd ?? reported;
+      const end = intactEnd ?? reportedEnd(broker, compared.topicId, compared.partition);
       present.push({
         member,
         end: end && isOutdated(end, compared) ? emptyLogEnd : end,
@@ -69,25 +71,40 @@ export function compareLogs(image: MetadataImage, compared: ComparedPartition): 
       });
     }
   }
-  const returned = withoutCorruptEpochs(present, absent.length, compared.leaderEpoch);
+  const { corrupt, witnesses } = findCorruptEpochs(image, compared, present);
+  const returned = present.filter(({ member }) => !corrupt.includes(member.brokerId));
+  absent.push(...witnesses.filter((id) => !absent.includes(id)));
   const neededCount = Math.min(Math.max(2, compared.minIsr), returned.length + absent.length);
-  return { best: mostRecent(returned), missingCount: Math.max(0, neededCount - returned.length), absent };
+  return { best: mostRecent(returned), missingCount: Math.max(0, neededCount - returned.length), absent, corrupt };
 }
 
 /**
  * A log that ends in an epoch that the partition has not reached would win the comparison, but cannot lead. No checksum
- * covers the epoch of a batch, so it counts as corrupt if the log is damaged, or if it is the only such log of three or
- * more. Otherwise the coordinators may be outdated, which the broker reports when it is elected.
+ * covers the epoch of a batch, so it counts as corrupt if the log is damaged or is the only such log. Otherwise the
+ * coordinators are outdated, which the broker reports when it is elected. Their ISR is then outdated too, so every
+ * replica can be the second log. `witnesses` are the replicas for which that is still open.
  */
-function withoutCorruptEpochs(
+function findCorruptEpochs(
+  image: MetadataImage,
+  { topicId, partition, partitionImage, leaderEpoch }: ComparedPartition,
   present: readonly ReturnedMember[],
-  absentCount: number,
-  leaderEpoch: number,
-): readonly ReturnedMember[] {
-  const ahead = present.filter(({ end }) => end !== undefined && end.leaderEpoch > leaderEpoch);
-  const isOutvoted = ahead.length === 1 && present.length + absentCount > 2;
-  const corrupt = ahead.filter(({ isDamaged }) => isDamaged || isOutvoted);
-  return present.filter((each) => !corrupt.includes(each));
+): { readonly corrupt: readonly number[]; readonly witnesses: readonly number[] } {
+  // An intact log can lead in the epoch of this election. As a follower in that epoch, it would seem to match any log.
+  const isAhead = (end: LogEnd | undefined, isDamaged = false): boolean =>
+    end !== undefined && end.leaderEpoch > leaderEpoch + Number(!isDamaged);
+  const idsOf = (some: readonly ReturnedMember[]): number[] => some.map(({ member }) => member.brokerId);
+  const ahead = present.filter(({ end, isDamaged }) => isAhead(end, isDamaged));
+  const damaged = ahead.filter(({ isDamaged }) => isDamaged);
+  const onlyDamaged = { corrupt: idsOf(damaged), witnesses: [] };
+  if (ahead.length > 1 || ahead.length === damaged.length) return onlyDamaged;
+  const witnesses: number[] = [];
+  for (const id of partitionImage.replicas.filter((id) => !idsOf(present).includes(id))) {
+    const broker = image.brokers.get(id);
+    if (broker !== undefined && !isAhead(reportedEnd(broker, topicId, partition))) continue;
+    if (broker !== undefined && !isEndDue(broker, partitionImage)) return onlyDamaged;
+    witnesses.push(id);
+  }
+  return { corrupt: idsOf(ahead), witnesses };
 }
 
 function isOutdated({ leaderEpoch }: LogEnd, { abandonedEpochs, firstEpoch = 0 }: ComparedPartition): boolean {

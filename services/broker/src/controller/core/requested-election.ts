@@ -5,7 +5,7 @@ import { noLeader } from '../../metadata/partition-state.ts';
 import { type ClusterView, type Decision, decidePartition, decidePreferred } from './leader-election.ts';
 import { type ControllerGuard, groupWrites, type PartitionKey, type PartitionWrite, writeOf } from './planner.ts';
 
-/** KIP-460: elect the preferred (first) replica, or any live replica of a partition without a leader. */
+/** KIP-460: elect the preferred (first) replica, or the best live replica of a partition without a leader. */
 export type ElectionKind = 'preferred' | 'unclean';
 
 export interface ElectionResult extends PartitionKey {
@@ -89,8 +89,7 @@ function electUnclean(
   if (state?.leader !== noLeader) {
     return { error: 'ELECTION_NOT_NEEDED', message: `Broker ${state?.leader} leads already.` };
   }
-  const settingsOf = (each: TopicImage) => ({ ...view.settingsOf(each), uncleanLeaderElection: true });
-  const decision = decidePartition({ ...view, settingsOf }, topic, partition);
+  const decision = decidePartition({ ...view, isUncleanRequested: true }, topic, partition);
   if (decision !== undefined && decision.state.leader !== noLeader) return decision;
   return { error: 'ELIGIBLE_LEADERS_NOT_AVAILABLE', message: 'No replica is alive.' };
 }

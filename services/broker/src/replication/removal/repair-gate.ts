@@ -35,7 +35,14 @@ export class RepairGate {
 
   /** Marks a log as damaged if it has batches of a deleted topic with the same name (row 18). */
   inspect(log: PartitionLog): void {
-    const { firstEpoch = 0 } = this.#context.partitionOf(log)?.state ?? {};
+    const { firstEpoch = 0, leaderEpoch } = this.#context.partitionOf(log)?.state ?? {};
+    const lastEpoch = log.leaderEpochs.epochOf(log.logEndOffset - 1);
+    if (leaderEpoch !== undefined && lastEpoch > leaderEpoch) {
+      this.#options.logger.warn(
+        { topic: log.topic, partition: log.partition, lastEpoch, leaderEpoch },
+        'the log ends in a leader epoch that the partition has not reached; it counts as corrupt unless another replica agrees',
+      );
+    }
     const [first] = log.leaderEpochs.entries;
     if (first === undefined || first.epoch >= firstEpoch || first.startOffset >= log.logEndOffset) return;
     const reason = `the log has batches of leader epoch ${first.epoch}, which belong to a deleted topic`;

@@ -4,6 +4,7 @@ import type { Controller } from '../../controller/controller.ts';
 import type { Refusal } from '../../controller/core/refusal.ts';
 import { planElections } from '../../controller/core/requested-election.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
+import { isEndDue } from '../../metadata/log-status.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { noLeader } from '../../metadata/partition-state.ts';
 import { theCluster } from '../authorization/access.ts';
@@ -69,7 +70,7 @@ export const electLeadersApi = defineApi(brokerMethods.electLeaders, {
 });
 
 /**
- * Elects the preferred leaders or, for partitions without a leader, any live replica (KIP-460). Responds when this
+ * Elects the preferred leaders or, for partitions without a leader, the best live replica (KIP-460). Responds when this
  * broker's metadata shows the new leaders.
  */
 export async function electLeaders(
@@ -77,6 +78,7 @@ export async function electLeaders(
   request: broker.ElectLeadersRequest,
 ): Promise<broker.ElectLeadersResponse> {
   const deadlineMs = deadlineOf(deps.clock, request.timeoutMs);
+  if (request.unclean) await awaitVisibleBriefly(deps, deadlineMs, hasCurrentLogEnds);
   const forwarded = await deps.forwarder.forward(electCall, request, deadlineMs);
   if (!forwarded.ok) return failed(forwardingError(forwarded));
   const { response, mayRepeat } = forwarded;
@@ -90,6 +92,15 @@ export async function electLeaders(
     elected.every((each) => isVisible(image, each, request.unclean)),
   );
   return { ...response, partitions };
+}
+
+/** A partition may have just lost its leader. */
+function hasCurrentLogEnds({ topics, brokers }: MetadataImage): boolean {
+  return [...topics.values()].every(({ partitions }) =>
+    partitions.every(
+      (each) => each.state?.leader !== noLeader || !each.replicas.some((id) => isEndDue(brokers.get(id), each)),
+    ),
+  );
 }
 
 function isVisible(image: MetadataImage, { topic, partition }: broker.PartitionResult, unclean: boolean): boolean {

@@ -1,0 +1,56 @@
+import { describe, expect, test } from 'vitest';
+import { electionStage, topic } from './election-stage.ts';
+
+// A follower that is cut off leaves the ISR before the leadership can be handed over to it.
+const brokerConfig = { 'replica.lag.time.max.ms': 1_000, 'fast.failover.enable': false };
+
+/** Broker `best` has 8 records and the other follower 5. Broker 1 had 9, and has lost its disk. */
+async function stageWith(isAutomatic: boolean, followers: string, best: number) {
+  const stage = await electionStage({ 'unclean.leader.election.enable': `${isAutomatic}` }, { brokerConfig });
+  const { cluster, sim, write } = stage;
+  // The followers that keep running have registered before the topic existed.
+  const remove = (id: number) => (followers === 'stopped' ? cluster.crashBroker(id) : sim.network.cut('b1', `b${id}`));
+  await write(5);
+  remove(5 - best);
+  await write(3);
+  remove(best);
+  await write(1);
+  cluster.crashBroker(1);
+  cluster.node('b1').disk.restore(new Map());
+  await sim.runFor(8_000);
+  sim.network.healAll();
+  return stage;
+}
+
+const cases = [false, true].flatMap((isAutomatic) =>
+  ['stopped', 'running'].flatMap((followers) => [2, 3].map((best) => ({ isAutomatic, followers, best }))),
+);
+
+describe('row 22: an unclean election takes the best log', () => {
+  test.each(cases)(
+    'broker $best of $followers followers, automatic: $isAutomatic',
+    async ({ isAutomatic, followers, best }) => {
+      const { cluster, sim, values, read, untilIsr, electUnclean } = await stageWith(isAutomatic, followers, best);
+      for (const id of followers === 'stopped' ? [1, best, 5 - best] : [1]) {
+        await cluster.restartBroker(id);
+        if (followers === 'stopped') await sim.runFor(2_000);
+      }
+      if (!isAutomatic) await electUnclean();
+      expect(await cluster.untilLed(topic, 0)).toBe(best);
+      await untilIsr(3);
+      expect(await read()).toEqual(values.slice(0, 8));
+    },
+  );
+
+  test.each(['recovery.wait.max.ms', 'the operator'])(
+    '%s ends the wait of an empty log for absent replicas',
+    async (end) => {
+      const { cluster, sim, electUnclean } = await stageWith(true, 'stopped', 2);
+      await cluster.restartBroker(1);
+      await sim.runFor(25_000);
+      expect(cluster.leaderOf(topic, 0)).toBeUndefined();
+      await (end === 'the operator' ? electUnclean() : sim.runFor(6_000));
+      expect(cluster.leaderOf(topic, 0)).toBe(1);
+    },
+  );
+});
