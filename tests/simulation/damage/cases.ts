@@ -11,7 +11,7 @@ export const roles = ['broker', 'coordinator', 'host', 'store'] as const;
  * after node 3 of the victim's role has missed the last changes, so that only the victim and node 2 have them.
  * `powerless`: like `lagging`, but all unsynced writes are lost, so that the brokers depend on their journals.
  * `working`: like `lagging`, with scheduled records, and a share group whose workers have crashed among their jobs.
- * `aside`: the whole cluster is killed while broker 3 is set aside for its slow disk, so that the ISRs have two members.
+ * `aside`: the whole cluster is killed while broker 3 is set aside for its slow disk, so the ISRs have two members.
  */
 export const outages = ['alone', 'stopped', 'killed', 'lagging', 'powerless', 'working', 'aside'] as const;
 /**

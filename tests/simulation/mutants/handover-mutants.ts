@@ -105,4 +105,20 @@ export const handoverMutants: readonly Mutant[] = [
     guard: 'row 111: liveness',
     test: tests.secondFaults,
   },
+  {
+    name: 'take-a-long-commit-for-a-hung-disk',
+    file: `${broker}replication/slow-hosts/slow-host-monitor.ts`,
+    line: 'const isHung = overdueMs > stallMsMax - tickMs;',
+    wrong: 'const isHung = true;',
+    guard: 'row 111',
+    test: 'tests/simulation/replication/bursts.test.ts',
+  },
+  {
+    name: 'acknowledge-a-truncated-write',
+    file: `${broker}replication/local-replica.ts`,
+    line: "this.#acks.failAll('leadership-lost', ({ endOffset }) => logStartOffset < endOffset && endOffset <= logEndOffset);",
+    wrong: '',
+    guard: 'row 111: C1',
+    test: 'tests/simulation/replication/writes-in-flight.test.ts',
+  },
 ];

@@ -159,8 +159,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'elect-anybody-alive',
     file: decision,
-    line: 'const unclean = candidate.unclean ? (returned ?? bestCandidate(candidate, liveReplicas(candidate))) : undefined;',
-    wrong: 'const unclean = bestCandidate(candidate, liveReplicas(candidate));',
+    line: 'const unclean = candidate.unclean ? bestLiveLog(candidate, compared, best) : undefined;',
+    wrong: 'const unclean = bestLiveLog(candidate, compared, best);',
     guard: 'row 7: R1',
     known: { seed: 4, taken: 4 },
   },
@@ -261,10 +261,10 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'keep-waiting-acks-over-a-change-of-leader',
     file: 'services/broker/src/replication/local-replica.ts',
-    line: 'this.#acks.failAll(reason);',
+    line: 'this.#acks.failAll(reason, except);',
     wrong: '',
     guard: 'row 50: C1, C2',
-    known: { seed: 3, taken: 4 },
+    test: 'tests/simulation/replication/writes-in-flight.test.ts',
   },
   {
     name: 'follow-during-a-truncation',

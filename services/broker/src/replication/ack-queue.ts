@@ -10,11 +10,13 @@ export type AckOutcome =
   | 'storage-failed';
 
 export interface AckWaiter {
+  /** A retry would store the records twice, so a replaced leader waits briefly for its successor to commit them. */
+  readonly awaitsSuccessor?: boolean;
   /** Called once, synchronously. */
   acknowledged(outcome: AckOutcome): void;
 }
 
-interface WaitingAck {
+export interface WaitingAck {
   /** Acknowledged once the high watermark is at least this offset. */
   readonly endOffset: number;
   readonly waiter: AckWaiter;
@@ -46,9 +48,14 @@ export class AckQueue {
     }
   }
 
-  failAll(outcome: Exclude<AckOutcome, 'replicated'>): void {
+  failAll(outcome: Exclude<AckOutcome, 'replicated'>, except?: (ack: WaitingAck) => boolean): void {
     const waiting = [...this.#queue];
     this.#queue.clear();
-    for (const { waiter } of waiting) waiter.acknowledged(outcome);
+    const failed: AckWaiter[] = [];
+    for (const ack of waiting) {
+      if (except?.(ack)) this.#queue.push(ack);
+      else failed.push(ack.waiter);
+    }
+    for (const waiter of failed) waiter.acknowledged(outcome);
   }
 }

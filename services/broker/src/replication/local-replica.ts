@@ -6,7 +6,7 @@ import * as change from '../metadata/partition-change.ts';
 import type { PartitionState } from '../metadata/partition-state.ts';
 import type { IsrWriter } from '../metadata/partition-state-writer.ts';
 import type { ReplicaTraffic } from '../observability/traffic/topic-traffic.ts';
-import { AckQueue, type AckWaiter } from './ack-queue.ts';
+import { AckQueue, type AckWaiter, type WaitingAck } from './ack-queue.ts';
 import type { FollowerProgress } from './core/follower-progress.ts';
 import type { IsrProposal, IsrWithProposals } from './core/isr-proposals.ts';
 import type { LeaderState, Leadership, Registrations, ReplicationRules } from './core/leader-state.ts';
@@ -23,6 +23,8 @@ import { Watchers } from './watchers.ts';
 /** A leader with a full disk normally hands over within this time, which saves its followers a truncation. */
 const handoverMs = 3_000;
 const epochEndRetryMs = 1_000;
+/** How long a replaced leader waits for its successor to commit the writes in flight. It prolongs their failover. */
+const successorWaitMs = 750;
 
 export interface LocalReplicaOptions {
   readonly log: PartitionLog;
@@ -91,8 +93,9 @@ export class LocalReplica {
   readonly #options: LocalReplicaOptions;
   readonly #log: PartitionLog;
   readonly #machine: PartitionStateMachine;
-  /** Empty unless this replica is the leader. Every entry waits for an offset above the high watermark. */
+  /** Empty unless this replica leads or has just led. Every entry waits for an offset above the high watermark. */
   readonly #acks = new AckQueue();
+  #successorDueMs = 0;
   readonly #sync: LogSync;
   #rules: ReplicationRules;
   /** On a leader, the latest partition state. An ISR change keeps its other fields, such as the controller epoch. */
@@ -159,6 +162,11 @@ export class LocalReplica {
     return this.#machine;
   }
 
+  /** Whether writes that this follower has received as the leader are still unanswered. */
+  get awaitsSuccessor(): boolean {
+    return this.#acks.size > 0 && this.#machine.role === 'follower';
+  }
+
   get isTruncating(): boolean {
     return this.#truncation !== undefined;
   }
@@ -212,7 +220,9 @@ export class LocalReplica {
   follow(followed: FollowedLeader): void {
     assert(!this.isTruncating, 'a truncation ends before the replica follows another leader');
     this.#wake();
-    this.#failWaiters('leadership-lost');
+    if (this.#machine.role === 'leader') this.#successorDueMs = this.#options.clock.monotonicMs() + successorWaitMs;
+    // The high watermark of a follower covers only committed records, so it acknowledges them as that of a leader does.
+    this.#failWaiters('leadership-lost', ({ waiter }) => waiter.awaitsSuccessor === true);
     this.#machine.follow(followed);
     this.#sync.request();
     this.#options.logger.info({ ...this.label, ...followed }, 'became follower');
@@ -278,6 +288,7 @@ export class LocalReplica {
     this.#sync.request();
     const nowMs = this.#options.clock.monotonicMs();
     this.#apply(this.#machine.tick(nowMs));
+    if (this.awaitsSuccessor && nowMs >= this.#successorDueMs) this.#acks.failAll('leadership-lost');
     if (this.#log.lifecycle.isBlocked) this.#unblock(nowMs);
     else this.#epochEnd = undefined;
     if (this.#isSettled(nowMs)) this.#isDormant = true;
@@ -307,7 +318,7 @@ export class LocalReplica {
   }
 
   #isSettled(nowMs: number): boolean {
-    if (this.needsSync || this.isTruncating) return false;
+    if (this.needsSync || this.isTruncating || this.awaitsSuccessor) return false;
     return this.#machine.leader?.isSettled(this.#machine, nowMs) ?? true;
   }
 
@@ -370,6 +381,9 @@ export class LocalReplica {
     const tracked = truncation.finally(() => {
       this.#truncation = undefined;
       this.#machine.truncated(this.#log);
+      // Other records will take the removed offsets.
+      const { logStartOffset, logEndOffset } = this.#log;
+      this.#acks.failAll('leadership-lost', ({ endOffset }) => logStartOffset < endOffset && endOffset <= logEndOffset);
     });
     // `lead` and `stop` only need to know when the truncation ends.
     this.#truncation = tracked.catch(() => {});
@@ -417,8 +431,8 @@ export class LocalReplica {
     }
   }
 
-  #failWaiters(reason: 'leadership-lost' | 'storage-failed'): void {
-    this.#acks.failAll(reason);
+  #failWaiters(reason: 'leadership-lost' | 'storage-failed', except?: (ack: WaitingAck) => boolean): void {
+    this.#acks.failAll(reason, except);
     this.highWatermarkWatchers.wakeAll();
     this.logEndWatchers.wakeAll();
     this.followerLogStarts.forget();

@@ -486,6 +486,6 @@ function positionOf({ partition, followed }: Assignment, maxBytes?: number): rep
     lastFetchedEpoch: log.latestEpoch,
     logStartOffset: log.logStartOffset,
     maxBytes,
-    hasConsumers: partition.hasConsumers || undefined,
+    hasConsumers: partition.hasConsumers || partition.replica.awaitsSuccessor || undefined,
   };
 }

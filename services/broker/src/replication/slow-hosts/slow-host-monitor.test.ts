@@ -62,7 +62,7 @@ async function monitors(count = 3, first: Partial<typeof healthy> = {}) {
       stallMsMax: defaultSilenceMsMax,
       brokers: () => brokers,
       syncs: new Map([['/data', pace]]),
-      diskOf: () => ({ syncTimes }),
+      diskOf: () => ({ syncTimes, overdueMs: () => 0 }),
       replicasIn: undefined,
       appendedBytes: () => totals.bytes,
       cpuMs: () => totals.cpuMs,

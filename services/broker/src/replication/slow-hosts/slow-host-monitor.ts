@@ -23,6 +23,7 @@ const reportedPauseMs = 40;
 const activePauseMs = 90;
 const silenceFactor = 15;
 const cutOffWaitMs = 1_000;
+const writeKinds = ['sync', 'update', 'other'] as const;
 
 export interface SlowHostMonitorOptions {
   readonly brokerId: number;
@@ -37,7 +38,7 @@ export interface SlowHostMonitorOptions {
   readonly brokers: () => ReadonlyMap<number, BrokerImage>;
   /** The syncs that acknowledgements wait for, by data directory. */
   readonly syncs: ReadonlyMap<string, Pace>;
-  readonly diskOf: (directory: string) => Pick<DiskMonitor, 'syncTimes'> | undefined;
+  readonly diskOf: (directory: string) => Pick<DiskMonitor, 'syncTimes' | 'overdueMs'> | undefined;
   /** The replicas in a data directory, by `replicaKey`. Undefined if the broker has one directory. */
   readonly replicasIn: ((directory: string) => readonly string[]) | undefined;
   /** The totals since the start of the process. */
@@ -58,9 +59,8 @@ interface Sample {
 }
 
 /**
- * Compares the responses of this broker's neighbours with each other, and its own syncs with theirs. The result only
- * decides which replicas are in the ISR and who leads, so a wrong result cannot lose a record. An idle cluster sends no
- * probes.
+ * Compares the responses of this broker's neighbours with each other, and its own syncs with theirs. The result
+ * decides which replicas are in the ISR and who leads. An idle cluster sends no probes.
  */
 export class SlowHostMonitor {
   readonly #options: SlowHostMonitorOptions;
@@ -74,6 +74,8 @@ export class SlowHostMonitor {
   #alertUntilMs = 0;
   /** How long at least one other neighbour has been responding, for each neighbour. */
   readonly #witnessedMs = new Map<ProbedPeer, number>();
+  /** The directories that may merely be at full load, because they have much more to write than the others. */
+  readonly #loaded = new Set<string>();
   #dueAtMs = 0;
   #timer: Timer | undefined;
 
@@ -194,15 +196,21 @@ export class SlowHostMonitor {
     const ownRate = 1_000 * this.#perMs('appendedBytes');
     const responses = this.#neighbours.flatMap(({ response, pace }) => (pace.stalledMs < alertMs && response) || []);
     const peersMs = upperMedian(responses.flatMap(({ syncMs }) => syncMs ?? []));
-    // A disk that has much more to write than the others may merely be at full load.
     const isComparable = ownRate < lightBytesPerSecond || responses.some((each) => ownRate < 1.5 * each.bytesPerSecond);
     for (const [directory, pace] of this.#options.syncs) {
-      const syncMs = this.#options.diskOf(directory)?.syncTimes.takeTypicalMs() ?? 0;
-      // A log that needs many quick syncs, for example because its segments are tiny, does not show a slow disk.
-      const isDiskLate = peersMs !== undefined && Math.max(syncMs, pace.stalledMs) > peersMs;
-      pace.compare(isDiskLate && isComparable ? peersMs + ownDelayMs : undefined, nowMs);
-      if (peersMs === undefined || pace.stalledMs < this.#options.stallMsMax) continue;
-      if (isMuchSlower(pace.stalledMs, peersMs)) pace.declareSilent(peersMs, nowMs);
+      // A burst is appended long before its commit ends.
+      if (!isComparable) this.#loaded.add(directory);
+      else if (pace.stalledMs === 0) this.#loaded.delete(directory);
+      const { diskOf, stallMsMax } = this.#options;
+      const disk = diskOf(directory);
+      const overdueMs = Math.max(...writeKinds.map((kind) => disk?.overdueMs(kind) ?? 0));
+      // A commit can need many quick syncs, for example of small segments, so only single calls show a slow disk.
+      const callMs = Math.max(disk?.syncTimes.takeTypicalMs() ?? 0, Math.min(overdueMs, pace.stalledMs));
+      const isDiskLate = peersMs !== undefined && callMs > peersMs && !this.#loaded.has(directory);
+      pace.compare(isDiskLate ? peersMs + ownDelayMs : undefined, nowMs);
+      if (peersMs === undefined || pace.stalledMs < stallMsMax || !isMuchSlower(pace.stalledMs, peersMs)) continue;
+      const isHung = overdueMs > stallMsMax - tickMs;
+      if (isHung || (isDiskLate && isMuchSlower(callMs, peersMs + ownDelayMs))) pace.declareSilent(peersMs, nowMs);
     }
   }
 

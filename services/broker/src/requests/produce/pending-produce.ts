@@ -60,9 +60,14 @@ export class PendingProduce implements Expiring {
   }
 
   /** The response waits until `result` is acknowledged by the replicas. */
-  awaitReplication(partition: Partition, endOffset: number, result: broker.PartitionAppended): void {
+  awaitReplication(
+    partition: Partition,
+    endOffset: number,
+    result: broker.PartitionAppended,
+    isIdempotent: boolean,
+  ): void {
     this.#waiting.add(result);
-    partition.awaitReplication(endOffset, new PartitionAck(this, result));
+    partition.awaitReplication(endOffset, new PartitionAck(this, result, !isIdempotent));
   }
 
   /** Called when all partitions have reserved their positions. */
@@ -110,10 +115,12 @@ export class PendingProduce implements Expiring {
 }
 
 class PartitionAck implements AckWaiter {
+  readonly awaitsSuccessor: boolean;
   readonly #pending: PendingProduce;
   readonly #result: broker.PartitionAppended;
 
-  constructor(pending: PendingProduce, result: broker.PartitionAppended) {
+  constructor(pending: PendingProduce, result: broker.PartitionAppended, awaitsSuccessor: boolean) {
+    this.awaitsSuccessor = awaitsSuccessor;
     this.#pending = pending;
     this.#result = result;
   }

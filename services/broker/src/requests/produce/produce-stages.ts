@@ -208,7 +208,8 @@ export class PartitionProduce implements Append, TransactionalAppend, UnknownPro
       result.logAppendTimeMs = outcome.logAppendTimeMs;
       result.logStartOffset = outcome.logStartOffset;
       result.batchBaseOffsets = outcome.batchBaseOffsets as number[];
-      if (requiresAll) response.awaitReplication(partition, outcome.endOffset, result);
+      const isIdempotent = readInt64(this.records, batchLayout.producerId) >= 0;
+      if (requiresAll) response.awaitReplication(partition, outcome.endOffset, result, isIdempotent);
       this.#respond(result);
       unknownProducers.appended(partition);
     } else if (outcome.kind === 'unknown-producer-id' && isKafkaClient && unknownProducers.hasRoomFor(this)) {
