@@ -119,3 +119,21 @@ test('a short program looks up only the names that it uses, and a longer one tho
   dns.loss = 1;
   await sim.complete(sendToAll(client.producer()), 1_000);
 });
+
+test.each(sdkProtocols)(
+  'without the DNS, %s leaves a silent leader for a broker that it has never used',
+  async (protocol) => {
+    const stage = new AddressStage({ protocol });
+    const { sim } = stage;
+    await stage.start();
+    const producer = stage.client({ bootstrapServers: 'b1:9092' }).producer();
+    const record = { topic: 't', partition: 0, value: 'v' };
+    for (let count = 0; count < 20; count++) {
+      await sim.complete(producer.send(record));
+      await sim.runFor(100);
+    }
+    sim.network.dns.loss = 1;
+    sim.network.isolate('b1');
+    await sim.complete(producer.send(record), 3_000);
+  },
+);
