@@ -32,14 +32,30 @@ async function minutesIn(world: World): Promise<object> {
   return Object.fromEntries((await world.records('out')).map(({ key, value }) => [key, value]));
 }
 
-test('a filter sees each event before its repetition in another topic, also ahead of a late record', async () => {
-  const [world, seen] = [await World.start(['a', 'b', 'out']), new Set<string>()];
-  const minutes = Array.from({ length: 100 }, (_, i) => i);
-  await world.write('a', ...minutes.map((i) => at(i)), at(0, 'late'));
-  await world.write('b', ...minutes.filter((i) => i % 10 === 0).map((i) => at(i + 3, `${i}`)));
-  await world.run(listing((stream) => stream.filter(({ value }) => seen.size < seen.add(value).size)));
-  expect(await minutesIn(world)).toEqual({ ...minutes.map(String) });
-});
+test.each([100, 12_000])(
+  'a filter sees each of %i events before its repetition, also ahead of a late record',
+  async (length) => {
+    const [world, seen] = [await World.start(['a', 'b', 'out']), new Set<string>()];
+    const minutes = Array.from({ length }, (_, i) => i);
+    await world.write('a', ...minutes.map((i) => at(i)), at(0, 'late'));
+    await world.write('b', ...minutes.filter((i) => i % 10 === 0).map((i) => at(i + 3, `${i}`)));
+    await world.run(listing((stream) => stream.filter(({ value }) => seen.size < seen.add(value).size)));
+    expect(await minutesIn(world)).toEqual({ ...minutes.map(String) });
+  },
+);
+
+test.each([30, 100_000])(
+  'a run of outliers that exceeds the buffer and is %i minutes ahead makes nothing late',
+  async (ahead) => {
+    const world = await World.start(['a', 'b', 'out']);
+    const minutes = Array.from({ length: 200 }, (_, i) => i);
+    const run = Array.from({ length: 3_200 }, (_, i) => at(ahead + i / 32, 'outlier'));
+    await world.write('a', ...run, ...minutes.filter((i) => i > 100 && i % 2 === 1).map((i) => at(i)));
+    await world.write('b', ...minutes.filter((i) => i <= 100 || i % 2 === 0).map((i) => at(i)));
+    await world.run(listing(withoutOutliers));
+    expect(await minutesIn(world)).toEqual({ ...minutes.map(String) });
+  },
+);
 
 test.each(['commitTransaction', 'abortTransaction'] as const)('records behind an outlier await %s', async (end) => {
   const world = await World.start(['a', 'b', 'out']);
@@ -65,3 +81,21 @@ test.each(['in a backlog', 'as the last record'])('an outlier does not advance t
   if (when === 'in a backlog') await world.run(build);
   expect(await minutesIn(world)).toEqual({ 1: '1,x', 2: '2', 5: '5' });
 });
+
+test.each([
+  [0, 'burst'],
+  [1, '1'],
+])(
+  'a burst after a pause looks like a run of outliers, and with maxTaskIdle %i, %s is filtered first',
+  async (maxTaskIdle, first) => {
+    const [world, seen] = [await World.start(['a', 'b', 'out']), [] as string[]];
+    await world.write('a', ...Array.from({ length: 1_500 }, () => at(50, 'burst')));
+    await world.write('b', at(1));
+    await world.run(
+      listing((stream) => stream.filter(({ value }) => seen.push(value) > 0)),
+      { maxTaskIdle },
+    );
+    await world.settle();
+    expect([seen[0], seen.length]).toEqual([first, 1_501]);
+  },
+);

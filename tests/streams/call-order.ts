@@ -46,8 +46,8 @@ export interface OrderCase {
   readonly source: 'names' | 'a merge' | 'a merge with concurrent calls';
   readonly steps: readonly (keyof typeof steps)[];
   readonly sequel: keyof typeof sequels;
-  /** How many records are fetched and buffered at a time. */
-  readonly buffered: number;
+  /** How many records are fetched at a time. */
+  readonly fetched: number;
 }
 
 export interface Outcome {
@@ -70,7 +70,7 @@ export function orderCases(seed: number): OrderCase[] {
       source: pick(['names', 'a merge', input === 'outliers' ? 'names' : 'a merge with concurrent calls']),
       steps: [input === 'outliers' ? 'drop outliers' : step(), step(), step(), 'drop repetitions'],
       sequel: pick(Object.keys(sequels) as OrderCase['sequel'][]),
-      buffered: pick([4, 1_000]),
+      fetched: pick([4, 1_000]),
     })),
   );
 }
@@ -132,7 +132,7 @@ export async function outcomeOf(given: OrderCase, library: Library): Promise<Out
   const timestampOf = (value: string): number => (given.clock === 'timestamps' ? timeOf(value) : 0);
   for (const [index, values] of backlogOf(given).entries())
     await world.write(`in-${index}`, ...values.map((value) => ({ key: 'key', value, timestamp: timestampOf(value) })));
-  const options = { bufferedRecordsPerPartition: given.buffered, consumer: { maxPollRecords: given.buffered } };
+  const options = { consumer: { maxPollRecords: given.fetched } };
   await world.run(() => topologyOf(library, given, calls), options, library.Streams);
   await world.settle();
   return { calls, results: Object.fromEntries((await world.records('out')).map(({ key, value }) => [key, value])) };

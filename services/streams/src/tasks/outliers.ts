@@ -1,6 +1,6 @@
 // A record that is far ahead waits at the front of its queue while other partitions overtake the records behind it.
 // If a filter drops it, those records would be late for no reason. Filters may have state, so they are called before a
-// record's turn only if the partition itself shows that the record is out of order.
+// record's turn only if the partition shows that the record is out of order, or a full buffer may hide that.
 import type { StreamRecord } from '../record.ts';
 import type { RecordQueue } from './record-queue.ts';
 
@@ -14,6 +14,7 @@ export class Outliers {
   readonly queue: RecordQueue;
   readonly #drops: (record: AnyRecord) => boolean;
   readonly #graceMs: number;
+  readonly #bufferedMax: number;
   /** The timestamp of the latest dequeued record that is not known to be dropped. */
   #previousTime = -1;
   /** The verdict of the filters, if they have seen the first record. */
@@ -22,10 +23,11 @@ export class Outliers {
   #examined = 0;
   #heldTime = Number.POSITIVE_INFINITY;
 
-  constructor(queue: RecordQueue, drops: (record: AnyRecord) => boolean, graceMs: number) {
+  constructor(queue: RecordQueue, drops: (record: AnyRecord) => boolean, graceMs: number, bufferedMax: number) {
     this.queue = queue;
     this.#drops = drops;
     this.#graceMs = graceMs;
+    this.#bufferedMax = bufferedMax;
   }
 
   /** Whether the first record has jumped ahead, and the filters have not seen it. */
@@ -38,6 +40,7 @@ export class Outliers {
     const { queue } = this;
     if (queue.first === undefined || !this.hasSuspect) return false;
     const count = queue.lookAhead();
+    if (queue.length >= this.#bufferedMax && !queue.isReading && this.#mayBeRun(count, time)) return true;
     if (queue.isOrdered) return false;
     // A record that is late in any case says nothing about the first one.
     const from = Math.max(0, this.#previousTime - Math.max(jumpMsMax, this.#graceMs));
@@ -68,6 +71,16 @@ export class Outliers {
     this.#examined = 0;
     this.#heldTime = Number.POSITIVE_INFINITY;
     return isDropped;
+  }
+
+  /**
+   * A run of records from a wrong clock can fill the buffer. If the buffer covers more time than the clock is ahead, the
+   * end of the run is seen before anything becomes late.
+   */
+  #mayBeRun(count: number, time: number): boolean {
+    const { timestamp } = this.queue.first!.record;
+    const coveredMs = count === 0 ? 0 : this.queue.timeBehind(count - 1) - timestamp;
+    return timestamp - Math.max(time, this.#previousTime) > this.#graceMs + Math.max(0, coveredMs);
   }
 
   #jumps(timestamp: number): boolean {

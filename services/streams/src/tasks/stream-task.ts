@@ -101,10 +101,10 @@ export class StreamTask {
       },
     });
     this.#queues.set(topic, queue);
-    const test = host.previewsFilters ? dropTestOf(this.#parts.nodes, source) : undefined;
-    if (test === undefined) return queue;
+    const test = host.preview && dropTestOf(this.#parts.nodes, source);
+    if (host.preview === undefined || test === undefined) return queue;
     const drops: DropTest['drops'] = (record) => !this.running.stepQueue.hasStepAt(test.upstream) && test.drops(record);
-    this.#outliers.set(queue, new Outliers(queue, drops, graceOf(topology, source)));
+    this.#outliers.set(queue, new Outliers(queue, drops, graceOf(topology, source), host.preview.bufferedMax));
     return queue;
   }
 

@@ -44,8 +44,8 @@ export interface TaskHost {
   /** In milliseconds, or -1 for no limit. By default, the limit depends on the operators. */
   readonly maxTimestampAhead?: number | undefined;
   readonly mergedTopics?: ReadonlyMap<string, MergedTopic>;
-  /** Whether a record that is far ahead, and that a filter drops, is processed before its turn. */
-  readonly previewsFilters?: boolean;
+  /** Set if a record that is far ahead, and that a filter drops, is processed before its turn. */
+  readonly preview?: { readonly bufferedMax: number } | undefined;
   /** Accepts a record for a topic without blocking. */
   send(record: TaskRecord): void;
   /** Undefined if there is no global store with this name. */
