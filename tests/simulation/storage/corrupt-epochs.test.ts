@@ -25,7 +25,7 @@ async function restartWithCorruptEpoch(changes: Partial<typeof usual>) {
   const stage = await electionStage(configs, { replicas, brokerConfig: { 'recovery.wait.max.ms': -1 } });
   const { cluster, sim, write } = stage;
   await write(3);
-  if (members === 2) cluster.crashBroker(3);
+  for (const id of cluster.brokerIds.slice(members)) cluster.crashBroker(id);
   await sim.runFor(1_500);
   await write(3);
   const { segments } = cluster.logOf(1, topic) ?? expect.unreachable();
@@ -54,7 +54,7 @@ describe('row 66: a corrupt leader epoch that no checkpoint refutes loses no rec
     expect(cluster.failures).toEqual([]);
   });
 
-  test.each([{ replicas: [1] }, { stop: 'stopped' }])(
+  test.each([{ replicas: [1] }, { members: 1 }])(
     'an only member is reported, and an unclean election loses nothing: %j',
     async (changes) => {
       const { cluster, values, write, read, electUnclean } = await restartWithCorruptEpoch(changes);
