@@ -157,7 +157,12 @@ export function decideWithin(
   }
   const isr = state.isr.filter((member) => stays(member) && isUsable(candidate, member));
   if (isr.length < Math.min(candidate.minIsr, state.isr.length)) return undefined;
-  if (isr.length === 1 && state.isr.length > 1 && state.aside?.some(stays)) return undefined;
+  if (
+    isr.length === 1 &&
+    state.isr.length > 1 &&
+    state.aside?.some((member) => stays(member) && isUsable(candidate, member))
+  )
+    return undefined;
   const current = isr.find((member) => member.brokerId === state.leader);
   const leader = current ?? bestCandidate(candidate, inReplicaOrder(candidate, isr));
   if (leader === undefined) return undefined;
@@ -500,8 +505,9 @@ function shrink(candidate: Candidate, before: PartitionState, leader: Member): D
     return { state: change.endRecovery(before, controllerEpoch), reason: 'recovered' };
   }
   const aside = asideBeside(candidate, before, { leader, isr });
-  if (sameMembers(isr, before.isr) && sameMembers(elr, before.elr) && sameMembers(aside, before.aside ?? []))
-    return undefined;
+  // A dead entry matters only to a leader that is alone, so the end of a session need not rewrite every partition.
+  const listed = before.aside?.filter((member) => isr.length === 1 || isAlive(candidate.view.image, member)) ?? [];
+  if (sameMembers(isr, before.isr) && sameMembers(elr, before.elr) && sameMembers(aside, listed)) return undefined;
   return { state: change.shrinkIsr(before, { isr, elr, aside, controllerEpoch }), reason: 'shrunk' };
 }
 

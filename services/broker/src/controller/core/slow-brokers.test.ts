@@ -20,6 +20,8 @@ async function stage() {
   const register = (id: number, change: Partial<BrokerRegistration>) =>
     updateRegistration(cluster.sessions.get(id) as ModelSession, member(id), (before) => ({ ...before, ...change }));
   return {
+    cluster,
+    state,
     register,
     recorded: () => ids(state().aside),
     key: replicaKey(topic().id, 0),
@@ -122,6 +124,17 @@ test.each([
     expect(recorded()).toEqual(expected);
   },
 );
+
+test('the end of its session changes the state only when the leader would wait for the replica', async () => {
+  const { cluster, state, report, settle, recorded } = await stage();
+  await report(1, 1);
+  await settle();
+  cluster.kill(1);
+  expect(decide(cluster)).toBeUndefined();
+  await set(cluster, { ...state(), isr: state().isr.slice(0, 1) });
+  await settle(1, { joins: false });
+  expect(recorded()).toEqual([]);
+});
 
 test('a slow broker takes the place of a silent one', async () => {
   const { report, settle } = await stage();
