@@ -42,6 +42,23 @@ describe('row 22: an unclean election takes the best log', () => {
     },
   );
 
+  test.each([false, true])('a frozen replica does not prevent the election, automatic: %s', async (isAutomatic) => {
+    const { cluster, sim, write, electUnclean } = await electionStage(
+      { 'unclean.leader.election.enable': `${isAutomatic}` },
+      { brokerConfig },
+    );
+    await write(1);
+    for (const id of [2, 3]) sim.network.cut('b1', `b${id}`);
+    await write(1);
+    const frozen = cluster.broker(2).publisher.image.controllerId === 2 ? 3 : 2;
+    cluster.node(`b${frozen}`).pause();
+    cluster.crashBroker(1);
+    await sim.runFor(1_500);
+    expect(cluster.leaderOf(topic, 0)).toBeUndefined();
+    await (isAutomatic ? sim.runFor(6_000) : electUnclean());
+    expect(cluster.leaderOf(topic, 0)).toBe(5 - frozen);
+  });
+
   test.each(['recovery.wait.max.ms', 'the operator'])(
     '%s ends the wait of an empty log for absent replicas',
     async (end) => {

@@ -38,7 +38,7 @@ export async function electionStage(
       sim.complete(
         client()
           .admin()
-          .electLeaders('unclean', [{ topic, partition: 0 }])
+          .electLeaders('unclean', [{ topic, partition: 0 }], { timeoutMs: 3_000 })
           .orThrow(),
       ),
   };

@@ -78,7 +78,8 @@ export async function electLeaders(
   request: broker.ElectLeadersRequest,
 ): Promise<broker.ElectLeadersResponse> {
   const deadlineMs = deadlineOf(deps.clock, request.timeoutMs);
-  if (request.unclean) await awaitVisibleBriefly(deps, deadlineMs, hasCurrentLogEnds);
+  // A frozen replica reports nothing, and must leave time for the election.
+  if (request.unclean) await awaitVisibleBriefly(deps, (deps.clock.monotonicMs() + deadlineMs) / 2, hasCurrentLogEnds);
   const forwarded = await deps.forwarder.forward(electCall, request, deadlineMs);
   if (!forwarded.ok) return failed(forwardingError(forwarded));
   const { response, mayRepeat } = forwarded;
