@@ -96,8 +96,8 @@ export class Client {
   readonly #protocols: KnownProtocols = new Map();
   readonly #open = new Set<{ close(options?: CloseOptions): Promise<void> }>();
   /** Writes the records that consumers could not process; created when it is first needed. */
-  #memory: ClientMemory | undefined;
   #deadLetters: Producer | undefined;
+  #memory: ClientMemory | undefined;
   #isClosing = false;
   #isClosed = false;
 

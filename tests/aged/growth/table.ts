@@ -79,7 +79,7 @@ export const keepingNothing: Readonly<Record<string, string>> = {
     DescribeQuorum DescribeRebalance DescribeSchedules DescribeShareGroupOffsets DescribeTopicPartitions
     DescribeTransactions DescribeUserScramCredentials FindCoordinator ListConfigResources ListGroupLosses ListGroups
     ListOffsets ListPartitionReassignments ListSchedules ListTransactions OffsetFetch OffsetForLeaderEpoch ReadReplica
-    ShareGroupDescribe StreamsGroupDescribe`,
+    ShareGroupDescribe StreamsGroupDescribe Verify`,
   'It removes state': `ClearGroupLosses ClearScheduleLosses DeleteAcls DeleteGroups DeleteRecords
     DeleteShareGroupOffsets DeleteTopics LeaveGroup OffsetDelete UnregisterBroker`,
   'It changes one bounded record of the cluster, of a partition or of its connection': `AlterRebalance

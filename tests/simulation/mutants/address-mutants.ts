@@ -4,7 +4,7 @@ const sdk = 'services/client/src/cluster/';
 const byName = 'packages/runtime/src/connect-by-name.test.ts';
 const exchanges = 'tests/simulation/addresses/exchanges.test.ts';
 const names = 'tests/simulation/addresses/names.test.ts';
-const guard = 'addresses';
+const guard = 'row 116';
 
 /** Wrong rules with which a connection reaches another node than it expects, or stays there. */
 export const addressMutants: readonly Mutant[] = [

@@ -74,8 +74,8 @@ export class Outliers {
   }
 
   /**
-   * A run of records from a wrong clock can fill the buffer. If the buffer covers more time than the clock is ahead, the
-   * end of the run is seen before anything becomes late.
+   * A run of records from a wrong clock can fill the buffer. If the buffer covers more time than the clock is ahead,
+   * the end of the run is seen before anything becomes late.
    */
   #mayBeRun(count: number, time: number): boolean {
     const { timestamp } = this.queue.first!.record;
