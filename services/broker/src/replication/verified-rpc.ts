@@ -16,7 +16,7 @@ export interface VerifiedRpcOptions {
 
 /**
  * Makes every connection of a broker verify that it has reached the broker that advertises the address, and lets
- * others verify this broker.
+ * others verify this broker (row 116).
  */
 export function verifiedRpc(runtime: Runtime, publisher: MetadataPublisher, options: VerifiedRpcOptions): Rpc {
   const { clusterId, brokerId, interBrokerListener, logger } = options;
