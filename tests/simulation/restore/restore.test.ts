@@ -82,7 +82,7 @@ test('a decided transaction commits, and no producer continues one across the re
 });
 
 test('a transaction that began during the commit of its predecessor is aborted', async () => {
-  const disaster = await Disaster.start(1);
+  const disaster = await Disaster.start(2);
   const { operator, cluster, sim } = disaster;
   await operator.create('orders', everywhere);
   const producer = operator.client.producer({ transactionalId: 't', lingerMs: 0 });
