@@ -291,12 +291,16 @@ function bestLiveLog(
 
 /**
  * An automatic unclean election waits until the live replicas have reported their current log ends. A broker with a new
- * disk is often the first to start, so an empty log also waits for the absent replicas, up to `recovery.wait.max.ms`.
+ * disk is often the first to start, so a log that is empty for another reason than its lag also waits for the absent
+ * replicas, up to `recovery.wait.max.ms`.
  */
-function awaitsBetterLog({ view, replicas }: Candidate, { partitionImage }: ComparedPartition, best: LiveLog): boolean {
+function awaitsBetterLog(candidate: Candidate, { partitionImage }: ComparedPartition, best: LiveLog): boolean {
+  const { view, topic, replicas, adding } = candidate;
   if (view.isUncleanRequested) return false;
-  const { brokers } = view.image;
-  const awaitsAbsent = !best.mayHaveRecords && !best.isMember && !brokers.get(best.brokerId)?.hasWaited;
+  const { brokers, directories } = view.image;
+  const isNew = adding.includes(best.brokerId) || (directories.get(best.brokerId)?.since ?? 0) > topic.czxid;
+  const isBlank = !best.mayHaveRecords && !best.isMember && (isNew || best.isDoubtful);
+  const awaitsAbsent = isBlank && !brokers.get(best.brokerId)?.hasWaited;
   return replicas.some((id) => (brokers.has(id) ? isEndDue(brokers.get(id), partitionImage) : awaitsAbsent));
 }
 
