@@ -1,0 +1,143 @@
+import { isDeepStrictEqual } from 'node:util';
+import { type ConsumerRecord, type Serde, serdes } from '@naru/client';
+import type { Program } from '../program.ts';
+
+/** Keys for every deserializer of the SDK. */
+export const keysBySerde: Readonly<Record<keyof typeof serdes, readonly unknown[]>> = {
+  string: ['a', '', 'null'],
+  bytes: [Buffer.of(0xfe), Buffer.of(0xff), Buffer.of()],
+  short: [0, -1],
+  integer: [0, 2 ** 31 - 1],
+  long: [1n, 2n ** 62n, 2n ** 62n + 1n],
+  float: [0.5, Number.NaN],
+  double: [-0, Number.NaN, Number.POSITIVE_INFINITY],
+  boolean: [true, false],
+  uuid: ['6f1c0e9a-3b52-4d7e-8a10-5c2f9b4e7d31'],
+  json: [{ id: 1_234_567_890_123_456_789n }, [1, { a: null }], 'a', 1],
+  nothing: [],
+};
+
+/** A record of the topic `in`. Its value is `{ id }` as JSON, and it has the header `id`. */
+export interface Input {
+  readonly id: string;
+  readonly partition: number;
+  readonly offset: number;
+  readonly key: unknown;
+  wasDelivered?: boolean;
+  /** The application has processed the record, or has chosen to pass it. */
+  isDone?: boolean;
+  /** The application has chosen to pass the record without a result. */
+  isSkipped?: boolean;
+  /** The application's own code has failed for the record, which justifies a dead letter. */
+  hasFailed?: boolean;
+  /** A callback has replaced the value, so the model does not know it. */
+  isReplaced?: boolean;
+}
+
+export type AnyRecord = ConsumerRecord<unknown, unknown>;
+
+/** The model of all readers: what the application has done with each record. */
+export class Inputs {
+  readonly all: readonly Input[];
+  readonly keySerde: keyof typeof serdes;
+  /** Whether the SDK may pass a failed record without telling the application, as with a dead letter topic. */
+  passesFailures = false;
+  readonly #program: Program;
+
+  constructor(program: Program, keySerde = program.pick(Object.keys(keysBySerde) as (keyof typeof serdes)[])) {
+    this.#program = program;
+    this.keySerde = keySerde;
+    this.all = Array.from({ length: program.pick([6, 12, 20]) }, (_, index) => {
+      const [partition, offset] = [index % 2, index >> 1];
+      return { id: `${partition}@${offset}`, partition, offset, key: program.pick([...keysBySerde[keySerde], null]) };
+    });
+    program.note('the input has', { records: this.all.length, keySerde });
+  }
+
+  async write(): Promise<void> {
+    const key = serdes[this.keySerde]() as Serde<unknown>;
+    await using producer = this.#program.stage.observer.producer({ key, batchSize: 250, lingerMs: 0 });
+    await producer.sendMany(
+      this.all.map(({ id, partition, key }) => ({ topic: 'in', partition, key, value: textOf(id), headers: { id } })),
+    );
+  }
+
+  /** Finds the input of a record, a dead letter, or the context of a deserializer. */
+  find({ headers }: Pick<AnyRecord, 'headers'>): Input | undefined {
+    const id = headers.find(([name]) => name === 'id')?.[1]?.toString();
+    return this.all.find((input) => input.id === id);
+  }
+
+  /** Checks the content of a record that the application receives. */
+  receive(receiver: string, record: AnyRecord): Input {
+    const { topic, partition, offset, key, value } = record;
+    const input = this.all.find(({ id }) => id === `${partition}@${offset}`) ?? { id: '', partition, offset: 0, key };
+    const hasValue = Buffer.isBuffer(value) ? `${value}` === textOf(input.id) : Object(value).id === input.id;
+    const hasKey = isDeepStrictEqual(key, input.key) || record.error !== undefined;
+    const isOriginal = topic === 'in' && this.find(record) === input && hasKey && (hasValue || !!input.isReplaced);
+    this.#program.note(`  ${receiver} receives ${input.id}`);
+    this.#program.check(isOriginal, `${receiver} receives the original record`, record);
+    input.wasDelivered = true;
+    return input;
+  }
+
+  /** Checks that all earlier records of the partition or key are finished, or are delivered together with this one. */
+  checkOrder(input: Input, orderBy: 'partition' | 'key', together: readonly Input[] = []): void {
+    const open = this.open()
+      .filter(({ partition, offset }) => partition === input.partition && offset < input.offset)
+      .find((each) => !together.includes(each) && (orderBy === 'partition' || Object.is(each.key, input.key)));
+    this.#program.check(open === undefined, 'records are processed in order', input.id, open);
+  }
+
+  open(): Input[] {
+    return this.all.filter(({ isDone, hasFailed }) => !isDone && !(hasFailed && this.passesFailures));
+  }
+
+  checkCommit(offsets: readonly number[]): void {
+    const passed = this.open().find((input) => isBelow(input, offsets));
+    this.#program.note('the committed offsets are', offsets);
+    this.#program.check(passed === undefined, 'only processed records are committed', offsets, passed);
+  }
+
+  checkLetter(input: Input, error: unknown): void {
+    this.#program.check(!!input.hasFailed, 'only a failed record becomes a dead letter', input.id, error);
+  }
+
+  /** From now on, a failed record is finished only if the topic `dead` has its letter. */
+  async readLetters(): Promise<void> {
+    for (const letter of await this.#program.stage.read('dead')) {
+      const input = this.find(letter);
+      this.#program.check(`${letter.value}` === textOf(input?.id), 'a dead letter has the original content', letter);
+      if (input === undefined) continue;
+      this.checkLetter(input, letter.headers.join(' '));
+      input.isDone = true;
+    }
+    this.passesFailures = false;
+  }
+
+  /** Checks that the topic `out` has one result for each committed record, and no other. */
+  async checkExactlyOnce(offsets: readonly number[]): Promise<void> {
+    const results = (await this.#program.stage.read('out')).map(({ value }) => `${value}`);
+    for (const input of this.all) {
+      const count = results.filter((id) => id === input.id).length;
+      const isSkipped = count === 0 && !!input.isSkipped;
+      this.#program.check(isSkipped || count === Number(isBelow(input, offsets)), 'a result exists once', input, count);
+    }
+  }
+}
+
+export function finish(inputs: readonly Input[]): void {
+  for (const input of inputs) input.isDone = true;
+}
+
+export function skip(inputs: readonly Input[]): void {
+  for (const input of inputs) input.isDone = input.isSkipped = true;
+}
+
+export function isBelow({ partition, offset }: Input, offsets: readonly number[]): boolean {
+  return offset < (offsets[partition] ?? 0);
+}
+
+function textOf(id: string | undefined): string {
+  return JSON.stringify({ id });
+}

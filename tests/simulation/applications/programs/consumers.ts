@@ -1,0 +1,116 @@
+import type { ConsumerOptions, GroupAssignor, RebalanceListener } from '@naru/client';
+import { careless, listener } from '../callbacks.ts';
+import { expectToSettle, watched } from '../calls.ts';
+import { Inputs, skip } from '../model/inputs.ts';
+import { ignore, type Program } from '../program.ts';
+import { groupId, partitionsOf, session } from '../stage.ts';
+import { commits, lookups, steering } from './consumer-actions.ts';
+import { deserializers, Handler } from './handlers.ts';
+import { shutDown, startClient } from './lifecycle.ts';
+import { Reader } from './reader.ts';
+import { endTransactions, transactional } from './transactions.ts';
+import { producerSettings } from './writer.ts';
+
+type Options = ConsumerOptions<unknown, unknown>;
+type Way = 'records' | 'batches' | 'poll' | 'run';
+
+export async function consumerProgram(program: Program, ways: readonly Way[] | 'exactly once'): Promise<void> {
+  const { stage } = program;
+  const isExact = ways === 'exactly once';
+  const inputs = new Inputs(program);
+  await stage.createTopics('in', 'other', isExact ? 'out' : 'dead');
+  await inputs.write();
+  await stage.committed();
+  stage.onCommit((offsets) => inputs.checkCommit(offsets));
+
+  const client = startClient(program);
+  const group = groupSettings(program);
+  const options: Options = {
+    ...group,
+    ...decoding(program, inputs),
+    ...program.some({ maxPollRecords: 3, maxPartitionFetchBytes: 250, autoCommitIntervalMs: 50 }),
+    ...(group.partitionAssignmentStrategy === 'own' && { assignors: [assignor(program, program.carelessness)] }),
+    enableAutoCommit: !isExact && program.chance(0.8),
+  };
+  const consumer = watched(program, 'Consumer', client.consumer(options));
+  const [isMember, onRebalance] = [program.chance(0.85), rebalanceListener(program)];
+  const attach = (): void => (isMember ? consumer.subscribe(['in'], onRebalance) : consumer.assign(partitionsOf('in')));
+  attach();
+  if (isMember && program.chance(0.4)) void visitGroup(program, group);
+  program.actions.push(() => lookups(program, consumer), ...steering(program, consumer, attach));
+  if (!isExact) program.actions.push(...commits(program, consumer, inputs));
+  for (let count = program.pick([0, 1, 3]); count > 0; count--)
+    void program.sleep(program.moment()).then(() => (program.isClosing ? undefined : program.act()));
+
+  const reader = new Reader(program, consumer, inputs, new Handler(program, client));
+  const runExactlyOnce = async (): Promise<void> => {
+    await using producer = client.producer({ ...producerSettings(program), ...transactional });
+    await reader.runExactlyOnce(producer);
+  };
+  const reading = reader.restart(isExact ? [runExactlyOnce] : ways.map((way) => () => reader[way]()));
+  expectToSettle(program, 'the main function', reading);
+  await shutDown(program, [client, consumer], () => inputs.open().length === 0);
+
+  if (isExact) await endTransactions(program);
+  const offsets = await stage.committed();
+  await inputs.readLetters();
+  inputs.checkCommit(offsets);
+  if (isExact) await inputs.checkExactlyOnce(offsets);
+}
+
+function groupSettings(program: Program): Options {
+  const partitionAssignmentStrategy = program.pick(['range', 'cooperative-sticky', 'own']);
+  const classic = { groupProtocol: 'classic', partitionAssignmentStrategy, ...session } as const;
+  const protocol = program.pick([classic, { groupProtocol: 'consumer' }]);
+  return { groupId, autoOffsetReset: 'earliest', defaultApiTimeoutMs: 4_000, maxPollIntervalMs: 8_000, ...protocol };
+}
+
+/** Causes two rebalances with a member that commits nothing. */
+async function visitGroup(program: Program, group: Options): Promise<void> {
+  await program.sleep(program.moment());
+  program.note('another member joins');
+  const assignors = [assignor(program, 0)];
+  const visitor = program.stage.observer.consumer({ ...group, assignors, enableAutoCommit: false });
+  visitor.subscribe(['in']);
+  visitor.run({}, ignore).catch(ignore);
+  await program.sleep(300 + program.moment());
+  program.note('the other member leaves');
+  await visitor.close();
+}
+
+function decoding(program: Program, inputs: Inputs): Options {
+  const policy = program.pick(['fail', 'skip', 'raw']);
+  if (program.chance(0.5)) {
+    const parts = deserializers(program, inputs, (input) => policy === 'skip' && skip([input]));
+    return { ...parts, onDeserializationError: policy };
+  }
+  const body = careless(program, `onDeserializationError (${policy})`, { isAwaited: true, carelessness: 0.7 });
+  return {
+    ...deserializers(program, inputs, ignore),
+    onDeserializationError: ({ partition, offset }) =>
+      body([], policy, (isOk, how) => {
+        if (isOk && (policy === 'skip' || how === 'returns nothing'))
+          skip(inputs.all.filter(({ id }) => id === `${partition}@${offset}`));
+      }),
+  };
+}
+
+function rebalanceListener(program: Program): RebalanceListener {
+  const names = ['onJoining', 'onPartitionsAssigned', 'onPartitionsRevoked', 'onPartitionsLost'];
+  return program.some(Object.fromEntries(names.map((name) => [name, listener(program, name, { isAwaited: true })])));
+}
+
+function assignor(program: Program, carelessness: number): GroupAssignor {
+  const assign = careless(program, 'assignor', { isAwaited: true, carelessness });
+  const userData = careless(program, 'userData', { carelessness });
+  return Object.freeze<GroupAssignor>({
+    name: 'own',
+    protocols: ['eager'],
+    userData: (state) => userData([state], null),
+    assign: (counts, members) => {
+      const shareOf = (index: number) => partitionsOf('in').filter((_, each) => each % members.length === index);
+      return assign([counts, members], new Map(members.map(({ memberId }, index) => [memberId, shareOf(index)])));
+    },
+    onAssignment: listener(program, 'onAssignment', { carelessness }),
+  });
+}

@@ -1,0 +1,83 @@
+/** The callbacks that consumers and workers share. */
+import type { AsyncDeserializer, Client, DeadLetterFunction, Producer } from '@naru/client';
+import { type Body, careless } from '../callbacks.ts';
+import { watched } from '../calls.ts';
+import type { Input, Inputs } from '../model/inputs.ts';
+import type { Program } from '../program.ts';
+import { producerSettings } from './writer.ts';
+
+export function deserializers(
+  program: Program,
+  inputs: Inputs,
+  onFailure: (input: Input) => void,
+): { key: AsyncDeserializer<unknown>; value?: AsyncDeserializer<unknown> } {
+  const body = careless(program, 'deserializer', { isAwaited: true });
+  const deserialize: AsyncDeserializer<unknown>['deserialize'] = (bytes, context) => {
+    const input = inputs.find(context);
+    program.check(`${bytes}`.includes(`"${input?.id}"`), 'a deserializer receives the original record', bytes, context);
+    return body([bytes], JSON.parse(`${bytes}`), (isOk, how) => {
+      if (input === undefined) return;
+      if (!isOk) onFailure(input);
+      if (how === 'returns nothing') input.isReplaced = true;
+    });
+  };
+  return { key: program.sdk.serdes[inputs.keySerde](), ...program.some({ value: { deserialize } }, 0.7) };
+}
+
+export function deadLetterFunction(program: Program, inputs: Inputs): DeadLetterFunction<unknown, unknown> {
+  const body = careless(program, 'deadLetter', { isAwaited: true });
+  return (record, error) => {
+    const input = inputs.receive('deadLetter', record);
+    inputs.checkLetter(input, error);
+    return body([record], Promise.resolve(), (isOk) => {
+      input.isDone ||= isOk;
+    });
+  };
+}
+
+/** What the application does with each record: it computes, waits or sends, and then it may misbehave. */
+export class Handler {
+  readonly #program: Program;
+  readonly #body: Body;
+  readonly #work: 'returns' | 'computes' | 'waits' | 'sends';
+  readonly #producer: Producer | undefined;
+  #turn = { event: 0, computedMs: 0 };
+
+  constructor(program: Program, client: Client, errors: readonly Error[] = []) {
+    this.#program = program;
+    this.#body = careless(program, 'handler', { isAwaited: true, carelessness: 0.8, errors });
+    this.#work = program.pick(['returns', 'computes', 'waits', 'sends']);
+    program.note(`the handler ${this.#work}`);
+    if (this.#work === 'sends')
+      this.#producer = watched(program, 'Producer', client.producer(producerSettings(program)));
+  }
+
+  /** The body of a loop has no signal. */
+  handle(argument: unknown, inputs: readonly Input[], signal?: AbortSignal): Promise<void> | undefined {
+    const end = (): undefined =>
+      this.#body([argument], undefined, (isOk) => {
+        if (signal !== undefined) for (const input of inputs) input[isOk ? 'isDone' : 'hasFailed'] = true;
+      });
+    if (this.#work === 'computes') this.#compute();
+    return this.#work === 'returns' || this.#work === 'computes' ? end() : this.#wait(inputs, signal).then(end);
+  }
+
+  #compute(): void {
+    const { sim, stage } = this.#program;
+    if (this.#turn.event !== sim.eventCount) this.#turn = { event: sim.eventCount, computedMs: 0 };
+    stage.process.block(3);
+    this.#turn.computedMs += 3;
+    this.#program.check(this.#turn.computedMs <= 20, 'quick handlers share the event loop');
+  }
+
+  async #wait(inputs: readonly Input[], signal: AbortSignal | undefined): Promise<void> {
+    const program = this.#program;
+    await program.sleep(program.pick([1, 20, 80]), program.chance(0.5) ? signal : undefined);
+    await this.#producer?.send({ topic: 'other', value: 'result' }).catch((error: Error) => {
+      const mayBeLate = signal === undefined || signal.aborted || program.isHurried;
+      if (error.name === 'IllegalStateError') program.check(mayBeLate, 'handlers finish before producers close', error);
+      else for (const input of inputs) input.hasFailed = true;
+      throw error;
+    });
+  }
+}

@@ -1,0 +1,113 @@
+import type { Consumer, Producer, RunOptions } from '@naru/client';
+import { listener } from '../callbacks.ts';
+import { onError, watched } from '../calls.ts';
+import { type AnyRecord, finish, type Input, type Inputs } from '../model/inputs.ts';
+import type { Program } from '../program.ts';
+import { deadLetterFunction, type Handler } from './handlers.ts';
+
+export type AnyConsumer = Consumer<unknown, unknown>;
+
+/** The ways to read from a consumer. Each tells the model when a record counts as processed. */
+export class Reader {
+  readonly #program: Program;
+  readonly #consumer: AnyConsumer;
+  readonly #inputs: Inputs;
+  readonly #handler: Handler;
+  /** The records of the last poll, or at which a loop was left. They count as processed when reading continues. */
+  #left: readonly Input[] = [];
+
+  constructor(program: Program, consumer: AnyConsumer, inputs: Inputs, handler: Handler) {
+    this.#program = program;
+    this.#consumer = consumer;
+    this.#inputs = inputs;
+    this.#handler = handler;
+  }
+
+  /** Reads again after every error and `break`, until the program closes. */
+  async restart(ways: readonly (() => Promise<void>)[]): Promise<void> {
+    const program = this.#program;
+    for (let round = 0; !program.isClosing; round++) {
+      finish(this.#left);
+      await program
+        .pick(ways)()
+        .catch((error) => onError(program, 'reading', error));
+      if (program.chance(0.7)) await program.sleep(program.moment() / 5 + round);
+    }
+  }
+
+  async records(): Promise<void> {
+    const options = { ...this.#signal(), ...this.#program.some({ repeatUnfinished: true }) };
+    for await (const record of Object.keys(options).length > 0 ? this.#consumer.records(options) : this.#consumer) {
+      const held = await this.#process(record, [record], options.repeatUnfinished);
+      if (this.#program.chance(0.1)) return this.#program.note('break');
+      finish(held);
+    }
+  }
+
+  async batches(): Promise<void> {
+    const program = this.#program;
+    const options = {
+      ...this.#signal(),
+      ...program.some({ repeatUnfinished: true, maxRecords: 2, includeEmpty: true }),
+    };
+    for await (const batch of this.#consumer.batches(options)) {
+      const held = await this.#process(batch, batch.records, options.repeatUnfinished);
+      if (program.chance(0.4)) {
+        finish(held);
+        const { commit, nextOffset } = watched(program, 'PolledBatch', batch);
+        const committed = program.chance(0.5) ? commit() : this.#consumer.commitSync([nextOffset()]);
+        if (program.chance(0.5)) await committed;
+      }
+      if (program.chance(0.2)) return program.note('break');
+      finish(held);
+    }
+  }
+
+  async poll(): Promise<void> {
+    const onDecompressed = listener(this.#program, 'onDecompressed', { carelessness: 0.1 });
+    const limits = this.#program.some({ decodeLimits: { batchBytes: 1e6, pollBytes: 300, onDecompressed } }, 0.3);
+    const records = await this.#consumer.poll(this.#program.pick([0, 300]), { ...this.#signal(), ...limits });
+    if (records.length > 0) await this.#process(records, records);
+  }
+
+  async #process(argument: unknown, records: readonly AnyRecord[], repeatsUnfinished = false): Promise<Input[]> {
+    const held = records.map((record) => this.#inputs.receive('a loop', record));
+    for (const [index, input] of held.entries()) this.#inputs.checkOrder(input, 'partition', held.slice(0, index));
+    this.#left = repeatsUnfinished ? [] : held;
+    await this.#handler.handle(argument, []);
+    return held;
+  }
+
+  async run(): Promise<void> {
+    const [program, inputs] = [this.#program, this.#inputs];
+    const options = this.#runOptions();
+    const deadLetter = program.pick([undefined, null as never, 'dead', deadLetterFunction(program, inputs)]);
+    inputs.passesFailures ||= deadLetter === 'dead';
+    await this.#consumer.run({ ...options, deadLetter }, (record, { signal }) => {
+      const input = inputs.receive('a handler', record);
+      inputs.checkOrder(input, options.orderBy ?? 'partition');
+      return this.#handler.handle(record, [input], signal);
+    });
+  }
+
+  async runExactlyOnce(exactlyOnce: Producer): Promise<void> {
+    const options = this.#runOptions();
+    await this.#consumer.run({ ...options, exactlyOnce }, (record, { signal, transaction }) => {
+      const input = this.#inputs.receive('a handler', record);
+      this.#inputs.checkOrder(input, options.orderBy ?? 'partition');
+      void transaction.send({ topic: 'out', value: input.id });
+      return this.#handler.handle(record, [input], signal);
+    });
+  }
+
+  #runOptions(): Omit<RunOptions<unknown, unknown>, 'deadLetter'> {
+    const program = this.#program;
+    const concurrency = program.chance(0.05) ? Number.NaN : program.pick([2, 8]);
+    const retry = { attempts: program.pick([2, 3]), backoffMs: program.pick([0, 50]) };
+    return { ...this.#signal(), ...program.some({ concurrency, orderBy: 'key', retry }, 0.6) };
+  }
+
+  #signal(): { signal?: AbortSignal } {
+    return this.#program.chance(0.3) ? { signal: this.#program.signal() } : {};
+  }
+}
