@@ -1,7 +1,8 @@
 import type { ClientKind } from '@naru/config';
-import type { Runtime } from '@naru/runtime';
+import { type Runtime, within } from '@naru/runtime';
 import { createClientRuntime } from '@naru/runtime/node';
 import { Admin } from './admin/admin.ts';
+import { closeInOrder } from './closing.ts';
 import { parseBootstrapServers } from './cluster/addresses.ts';
 import { type ClientMemory, emptyMemory } from './cluster/client-memory.ts';
 import { Cluster } from './cluster/cluster.ts';
@@ -152,7 +153,7 @@ export class Client {
   consumer<K = Buffer, V = Buffer>(options?: ConsumerOptions<K, V>): Consumer<K, V>;
   consumer<K = Buffer, V = Buffer>(options: ConsumerOptions<K, V> = {}): Consumer<K, V> {
     mustBe(isObject(options), "consumer takes settings: { groupId: 'billing' }");
-    const { key, value, assignors, onDeserializationError = 'fail', ...given } = options;
+    const { key, value, assignors, onDeserializationError, ...given } = options;
     const settings = this.#used('consumer', given);
     const parsed = parseConsumerConfig(this.#settings, settings);
     this.#review.log('consumer', settings, this.#settings);
@@ -161,10 +162,9 @@ export class Client {
     const cluster = this.#cluster(config);
     const deadLetterTo = (topic: string): DeadLetterWriter<K, V> => {
       this.#deadLetters ??= this.producer(deadLetterSettings);
-      deserializers.keepBytes();
       return deadLetterWriter(this.#deadLetters, topic, (record) => deserializers.bytesOf(record));
     };
-    const deserializers = this.#deserializers({ key, value }, config, onDeserializationError);
+    const deserializers = this.#deserializers({ key, value }, config, onDeserializationError ?? 'fail');
     const consumer = new Consumer<K, V>(cluster, config, { deserializers, assignors, deadLetterTo });
     return this.#opened(consumer, cluster);
   }
@@ -229,17 +229,35 @@ export class Client {
   }
 
   /**
-   * Closes all workers of this client, and then its producers, consumers and admins. Workers first finish their jobs,
-   * and producers send their buffered records. `timeoutMs` limits each of the two steps.
+   * Closes the workers of this client, then its consumers, and then its producers and admins, because running handlers
+   * may need the later ones. Producers send their buffered records. `timeoutMs` limits the whole call.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkOptions('close', options);
     this.#isClosing = true;
-    // The remaining jobs may need the producers.
     const workers = [...this.#open].filter((part) => part instanceof Worker);
-    if (workers.length > 0) await Promise.all(workers.map((worker) => worker.close(options)));
-    this.#isClosed = true;
-    await Promise.all([...this.#open].map((part) => part.close(options)));
+    const consumers = [...this.#open].filter((part) => part instanceof Consumer);
+    const producers = [...this.#open].filter((part) => part instanceof Producer);
+    const steps: ((left: CloseOptions) => Promise<unknown>[])[] = [];
+    if (workers.length > 0) steps.push((left) => workers.map((worker) => worker.close(left)));
+    if (consumers.length > 0) {
+      steps.push((left) => {
+        const bodies = Promise.all(consumers.map((consumer) => producers.length > 0 && consumer.loopFinished()));
+        const limitMs = Math.min(left.timeoutMs ?? loopBodyMs, loopBodyMs);
+        return [within({ runtime: this.#runtime }, limitMs, bodies), ...consumers.map((one) => one.close(left))];
+      });
+    }
+    // The handlers may use up most of the time, so buffered records leave now. Each send reports its own error.
+    if (steps.length > 0) for (const producer of producers) producer.flush().catch(() => {});
+    steps.push((left) => {
+      this.#isClosed = true;
+      const closed = [...this.#open].map((part) => part.close(left));
+      // An admin has no time limit of its own, and its connection to a silent broker lingers.
+      return left.timeoutMs
+        ? closed.map((one) => within({ runtime: this.#runtime }, Number(left.timeoutMs), one))
+        : closed;
+    });
+    await closeInOrder(this.#runtime, options.timeoutMs, steps);
     this.#open.clear();
   }
 
@@ -280,6 +298,9 @@ export class Client {
     return part;
   }
 }
+
+/** How long producers stay open for the body of a loop. It is short, because that body may be awaiting `close`. */
+const loopBodyMs = 2_000;
 
 /** Just below the largest request that brokers accept by default, so that the topic limits the size of a letter. */
 const letterBytesMax = 100_000_000;

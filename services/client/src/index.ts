@@ -40,6 +40,7 @@ export type {
   CommitCallback,
   CommitOptions,
   ConsumerCloseOptions,
+  LoopOptions,
   OffsetAtTime,
   PartitionLag,
   PartitionOffset,

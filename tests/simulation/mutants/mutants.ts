@@ -1,6 +1,7 @@
 import { UsageError } from '../../harness/command-line.ts';
 import { addressMutants } from './address-mutants.ts';
 import { backupMutants } from './backup-mutants.ts';
+import { consumerMutants } from './consumer-mutants.ts';
 import { coordinatorMutants } from './coordinator-mutants.ts';
 import { directoryMutants } from './directory-mutants.ts';
 import { electionMutants } from './election-mutants.ts';
@@ -420,6 +421,7 @@ export const mutants: readonly Mutant[] = [
   ...electionMutants,
   ...shareMutants,
   ...scheduleMutants,
+  ...consumerMutants,
   ...workerMutants,
   ...addressMutants,
   ...backupMutants,

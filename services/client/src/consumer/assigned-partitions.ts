@@ -6,21 +6,14 @@ import { PartitionActivity } from './partition-activity.ts';
 import { PartitionState } from './partition-state.ts';
 import { followTopic } from './recreated-topics.ts';
 
-/** The first record of a partition that was polled and not processed yet. */
-export interface UnprocessedRecord {
-  readonly offset: bigint;
-  readonly leaderEpoch: number;
-}
-
 export interface AssignedPartitionsParts<K, V> {
   /**
    * Sets the start position of a partition that has no committed offset, or that has lost its position because of
    * `reason`.
    */
   readonly begin: (state: PartitionState<K, V>, reason?: string) => void;
-  readonly firstUnprocessed: (topic: string, partition: number) => UnprocessedRecord | undefined;
-  /** Discards polled records of the partition that were not delivered yet. */
-  readonly drop: (topic: string, partition: number) => void;
+  /** Discards the open records of a partition that was revoked, or whose topic was replaced. */
+  readonly drop: (state: PartitionState<K, V>) => void;
   /** Called when a partition needs the group's committed offset again. */
   readonly loadCommitted: () => void;
   /** Called when the assignment or a position has changed, so that a fetch may be needed. */
@@ -37,6 +30,7 @@ export class AssignedPartitions<K, V> {
   readonly #byTopic = new Map<string, PartitionState<K, V>[]>();
   /** Paused partitions that a rebalance has revoked. They remain paused if the next assignment contains them. */
   #pausedBefore: ReadonlySet<string> = new Set();
+  #hasWarnedOfPassed = false;
 
   constructor(cluster: Cluster, parts: AssignedPartitionsParts<K, V>) {
     this.#cluster = cluster;
@@ -57,16 +51,6 @@ export class AssignedPartitions<K, V> {
 
   find(topic: string, partition: number): PartitionState<K, V> | undefined {
     return this.#byTopic.get(topic)?.[partition];
-  }
-
-  /**
-   * Moves to an offset that the application has chosen. The offset refers to the topic that currently has this name.
-   */
-  seek(partition: TopicPartition, offset: number): void {
-    const state = this.get(partition);
-    state.seek(offset);
-    state.source = 'application';
-    state.isTouched = true;
   }
 
   /** Throws `IllegalStateError` for a partition that is not assigned. */
@@ -98,7 +82,7 @@ export class AssignedPartitions<K, V> {
     for (const [key, state] of this.#states) {
       if (next.has(key)) continue;
       state.leave();
-      this.#parts.drop(state.topic, state.partition);
+      this.#parts.drop(state);
     }
     this.#byTopic.clear();
     for (const state of next.values()) {
@@ -123,23 +107,20 @@ export class AssignedPartitions<K, V> {
     this.#pausedBefore = new Set();
   }
 
-  /** Marks all delivered records as processed. */
+  /** Called at each poll. A position that has moved is committed only if the application goes on reading. */
   markProcessed(): void {
-    for (const state of this.activity.moved) this.#mark(state);
+    for (const state of this.activity.moved) if (state.progress.open.size === 0) this.#mark(state);
   }
 
-  /** Same as `markProcessed`, up to the record that `firstUnprocessed` returns, which may have been marked before. */
-  markAllProcessed(firstUnprocessed: AssignedPartitionsParts<K, V>['firstUnprocessed']): void {
-    for (const state of this.#states.values()) this.#mark(state, firstUnprocessed);
+  /** Also covers partitions with open records, which costs a search of those records. */
+  markAllProcessed(): void {
+    for (const state of this.#states.values()) this.#mark(state);
   }
 
-  #mark(state: PartitionState<K, V>, firstUnprocessed = this.#parts.firstUnprocessed): void {
+  #mark(state: PartitionState<K, V>): void {
     if (!state.hasPosition) return;
-    const open = firstUnprocessed(state.topic, state.partition);
-    state.processed = open === undefined ? state.position : Number(open.offset);
-    state.processedEpoch = open === undefined ? state.positionEpoch : open.leaderEpoch;
-    if (open === undefined) this.activity.moved.delete(state);
-    else this.activity.moved.add(state);
+    state.progress.advance({ offset: BigInt(state.position), leaderEpoch: state.positionEpoch });
+    if (state.progress.open.size === 0) this.activity.moved.delete(state);
   }
 
   /**
@@ -147,7 +128,9 @@ export class AssignedPartitions<K, V> {
    * aborted records, or to the result of the application's `seekToEnd`.
    */
   markSkipped(): void {
-    for (const state of this.activity.moved) if (state.hasSkipped || state.isTouched) this.#mark(state);
+    for (const state of this.activity.moved) {
+      if (state.progress.open.size === 0 && (state.hasSkipped || state.isTouched)) this.#mark(state);
+    }
   }
 
   /**
@@ -157,23 +140,20 @@ export class AssignedPartitions<K, V> {
     const offsets: OffsetToCommit[] = [];
     for (const { topic, partition } of partitions) {
       const state = this.find(topic, partition);
-      if (state === undefined || !state.hasPosition || state.processed < 0) continue;
-      if (state.processed === state.committed) continue;
-      offsets.push({ topic, partition, offset: state.processed, leaderEpoch: state.processedEpoch });
+      const processed = state?.hasPosition ? state.progress.processed : undefined;
+      if (processed === undefined || Number(processed.offset) === state?.committed) continue;
+      offsets.push({ topic, partition, offset: Number(processed.offset), leaderEpoch: processed.leaderEpoch });
     }
     return offsets;
   }
 
   /** Returns, for every partition, the offset after the last delivered record. */
   positions(): OffsetToCommit[] {
-    const offsets: OffsetToCommit[] = [];
-    for (const { topic, partition, hasPosition, position, positionEpoch } of this.#states.values()) {
-      if (!hasPosition) continue;
-      const open = this.#parts.firstUnprocessed(topic, partition);
-      if (open === undefined) offsets.push({ topic, partition, offset: position, leaderEpoch: positionEpoch });
-      else offsets.push({ topic, partition, offset: open.offset, leaderEpoch: open.leaderEpoch });
-    }
-    return offsets;
+    const known = [...this.#states.values()].filter((state) => state.hasPosition);
+    // Callbacks of `commitAsync` receive these offsets, as numbers unless records are waiting.
+    return known.map(({ topic, partition, position, next }) => {
+      return { topic, partition, ...next, offset: Number(next.offset) === position ? position : next.offset };
+    });
   }
 
   /**
@@ -199,13 +179,26 @@ export class AssignedPartitions<K, V> {
       if (state === undefined || state.isOfFormerTopic(Number(offset))) continue;
       state.committed = Number(offset);
       state.committedMetadata = metadata;
+      const { progress } = state;
+      const mark = { offset: BigInt(state.committed), leaderEpoch: leaderEpoch ?? -1 };
+      // A commit beyond the position may have been made before a seek, and says nothing about the records since.
+      if (state.committed <= state.position) for (const open of progress.open) open.onCommitted(mark);
+      if (progress.passed !== undefined && progress.passed < mark.offset) this.#warnOfPassed(state);
       // Committing an offset declares the records before it processed, so an automatic commit must not commit an
       // earlier offset.
-      if (state.committed <= state.processed) continue;
+      if (mark.offset <= (progress.processed?.offset ?? -1)) continue;
       this.activity.moved.add(state);
-      state.processed = state.committed;
-      state.processedEpoch = leaderEpoch ?? -1;
+      progress.processed = mark;
     }
+  }
+
+  #warnOfPassed({ topic, partition, progress }: PartitionState<K, V>): void {
+    if (this.#hasWarnedOfPassed) return;
+    this.#hasWarnedOfPassed = true;
+    const message =
+      'a commit has passed a record at which a loop was left by break or an error; to receive such records again, ' +
+      'pass { repeatUnfinished: true } to records() or batches()';
+    this.#cluster.logger.warn({ topic, partition, offset: String(progress.passed) }, message);
   }
 
   /**
@@ -231,17 +224,20 @@ export class AssignedPartitions<K, V> {
     for (const { topic, partition, offset, leaderEpoch, metadata } of offsets) {
       const state = this.find(topic, partition);
       if (!state?.isAwaitingCommitted) continue;
-      if (offset === undefined && state.startWithoutOffset !== undefined) {
-        state.seek(state.startWithoutOffset);
+      const { startWithoutOffset: start, repeatedUpTo, committed } = state;
+      const found = Number(offset);
+      const applies =
+        repeatedUpTo === undefined || (found !== committed && found > Number(start) && found <= repeatedUpTo);
+      if (start !== undefined && (offset === undefined || !applies)) {
+        state.seek(start);
       } else if (offset === undefined) {
         this.#parts.begin(state);
       } else {
-        state.seek(Number(offset), leaderEpoch);
+        state.seek(found, leaderEpoch);
         state.source = 'group';
-        state.committed = Number(offset);
+        state.committed = found;
         state.committedMetadata = metadata;
-        state.processed = state.committed;
-        state.processedEpoch = leaderEpoch ?? -1;
+        state.progress.advance({ offset, leaderEpoch: leaderEpoch ?? -1 });
       }
     }
     this.#parts.onChange();

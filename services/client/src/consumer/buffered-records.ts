@@ -1,14 +1,26 @@
 import type { DecodeBudget } from '@naru/record';
+import type { Runtime } from '@naru/runtime';
+import { EventLoopShare, sliceMs } from '../event-loop-share.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
 import type { DeliveryGate } from './delivery-gate.ts';
+import { OpenRecords } from './open-records.ts';
 import type { PartitionState } from './partition-state.ts';
 
 export interface BufferedRecordsParts<K, V> {
+  readonly runtime: Runtime;
   /** See `PartitionActivity`. */
   readonly readable: Set<PartitionState<K, V>>;
   readonly gate: DeliveryGate<K, V>;
   /** Called when an asynchronous deserializer has completed a record. */
   readonly onDecoded: () => void;
+}
+
+export interface TakeLimits {
+  readonly max: number;
+  readonly partitionsMax?: number;
+  readonly budget?: DecodeBudget | undefined;
+  /** Stops early if the deserializers are slow. For readers that hide the size of a poll from the application. */
+  readonly isSliced?: boolean;
 }
 
 /** Returns records that were fetched ahead. Partitions take turns, so that a busy one does not starve the others. */
@@ -21,31 +33,30 @@ export class BufferedRecords<K, V> {
     this.#parts = parts;
   }
 
-  /**
-   * Returns up to `max` records of up to `partitionsMax` partitions. Throws a partition's error if there is no record.
-   */
-  take(max: number, partitionsMax: number, budget?: DecodeBudget): ConsumerRecord<K, V>[] {
-    const { gate, readable } = this.#parts;
-    const records: ConsumerRecord<K, V>[] = [];
+  /** Opens up to `max` records of up to `partitionsMax` partitions. Without a record, throws a partition's error. */
+  take({ max, partitionsMax = Number.POSITIVE_INFINITY, budget, isSliced }: TakeLimits): OpenRecords<K, V>[] {
+    const { gate, readable, runtime } = this.#parts;
+    const untilMs = isSliced ? runtime.clock.monotonicMs() + sliceMs : undefined;
+    const taken: OpenRecords<K, V>[] = [];
     const served: PartitionState<K, V>[] = [];
     let failed: PartitionState<K, V> | undefined;
-    let readPartitions = 0;
+    let room = max;
     this.isInterrupted = false;
     for (const state of readable) {
-      if (records.length >= max || readPartitions >= partitionsMax || this.isInterrupted) break;
+      if (room <= 0 || taken.length >= partitionsMax || this.isInterrupted) break;
       if (!gate.isOwned(state)) continue;
-      const before = records.length;
-      if (gate.isOpen(state)) this.#read(state, records, max, budget);
-      if (records.length > before) {
-        readPartitions++;
+      const records = gate.isOpen(state) ? this.#read(state, room, budget, untilMs) : [];
+      if (records.length > 0) {
+        room -= records.length;
         state.onTaken(Number(records.at(-1)?.offset) + 1);
+        taken.push(new OpenRecords(state, records));
       }
       if (state.failure !== undefined && state.decoded.length === 0) failed ??= state;
       if (state.failure === undefined && state.buffered.length + state.decoded.length === 0) readable.delete(state);
-      else if (records.length > before || this.isInterrupted) served.push(state);
+      else if (records.length > 0 || this.isInterrupted) served.push(state);
     }
     for (const state of served) if (readable.delete(state)) readable.add(state);
-    if (records.length > 0 || failed === undefined) return records;
+    if (taken.length > 0 || failed === undefined) return taken;
     const { failure } = failed;
     // Errors of the reset policy `none` persist until the application seeks. After all other errors, the partition is
     // fetched again.
@@ -53,12 +64,18 @@ export class BufferedRecords<K, V> {
     throw failure;
   }
 
-  #read(state: PartitionState<K, V>, into: ConsumerRecord<K, V>[], max: number, budget?: DecodeBudget): void {
-    if (state.decoded.length > 0) for (const record of state.decoded.splice(0, max - into.length)) into.push(record);
-    if (state.decoded.length > 0 || state.isDecoding) return;
-    const outcome = decode(state, into, max, budget);
-    if (outcome instanceof Promise) void this.#decodeAhead(state, outcome, max, budget);
-    else this.isInterrupted = outcome;
+  /** Records stay in `decoded` while deserializers run, so that a commit from a deserializer does not pass them. */
+  #read(state: PartitionState<K, V>, max: number, budget?: DecodeBudget, untilMs?: number): ConsumerRecord<K, V>[] {
+    const { decoded } = state;
+    for (let isMore = !state.isDecoding && decoded.length <= max; isMore; ) {
+      // The steps grow, so that quick deserializers cost few readings of the clock.
+      const count = untilMs === undefined ? max : Math.min(max, 2 * decoded.length + 2);
+      const outcome = decode(state, decoded, count, budget);
+      if (outcome instanceof Promise) void this.#decodeAhead(state, outcome, max, budget);
+      else this.isInterrupted = outcome || (untilMs !== undefined && this.#parts.runtime.clock.monotonicMs() > untilMs);
+      isMore = !this.isInterrupted && decoded.length === count && count < max;
+    }
+    return decoded.splice(0, max);
   }
 
   /**
@@ -75,6 +92,8 @@ export class BufferedRecords<K, V> {
     state.isDecoding = true;
     for (let outcome: Promise<void> | boolean = first; outcome instanceof Promise; ) {
       await outcome;
+      const turn = EventLoopShare.of(this.#parts.runtime).turnIfDue();
+      if (turn !== undefined) await turn;
       if (state.generation !== generation) return;
       outcome = this.#parts.gate.isOpen(state) && decode(state, state.decoded, max, budget);
       this.#parts.onDecoded();

@@ -1,4 +1,7 @@
-import { IllegalStateError, InvalidTopicError } from '../errors.ts';
+import { ConfigError, IllegalStateError, InvalidTopicError } from '../errors.ts';
+import type { ClientLogger } from '../logger.ts';
+import { isObject } from '../usage.ts';
+import type { RunOptions } from './record-runner.ts';
 
 /**
  * Throws for an invalid subscription. A single string would be treated as a list of letters, and the consumer would
@@ -21,4 +24,44 @@ export function checkTopics(topics: readonly string[] | RegExp): void {
 export function checkPollTimeout(timeoutMs: number): void {
   if (typeof timeoutMs === 'number' && timeoutMs >= 0) return;
   throw new IllegalStateError(`poll waits for a number of milliseconds, not ${timeoutMs}: poll(1_000)`);
+}
+
+export function checkedMaxRecords(maxRecords: number, logger: ClientLogger): number {
+  const rule = `'maxRecords' must be a positive integer, not ${maxRecords}`;
+  if (maxRecords <= 0) throw new ConfigError(rule);
+  if (maxRecords > 0) return Math.ceil(Number(maxRecords));
+  logger.warn({}, `${rule}; the batches have no limit`);
+  return Number.POSITIVE_INFINITY;
+}
+
+/** Returns a valid copy. Throws `ConfigError` for a value with which a run would hang, and warns of harmless ones. */
+export function checkedRunOptions<Options extends RunOptions<never, never>>(
+  given: Options,
+  logger: ClientLogger,
+): Options {
+  const { concurrency, orderBy, retry, deadLetter, signal, exactlyOnce, ...unknown } = Object(given);
+  const { attempts, backoffMs, ...unknownOfRetry } = isObject(retry) ? Object(retry) : Object();
+  const valid = <T>(name: string, value: T, isValid: boolean, rule: string): T | undefined => {
+    if (value === undefined || value === null) return undefined;
+    if (!isValid) logger.warn({}, `run ignores '${name}', which ${rule}`);
+    return isValid ? value : undefined;
+  };
+  const count = (name: string, value: number): number => {
+    if (Number.isNaN(Number(value ?? 1))) throw new ConfigError(`'${name}' must be a positive integer, not ${value}`);
+    return Math.ceil(Number(valid(name, value, value >= 1, 'must be at least 1') ?? 1));
+  };
+  for (const [name, value] of Object.entries({ ...unknown, ...unknownOfRetry }))
+    valid(name, value, false, 'is unknown');
+  valid('retry', retry, isObject(retry), 'must have the form { attempts: 3, backoffMs: 1_000 }');
+  const isDeadLetter = typeof deadLetter === 'function' || (typeof deadLetter === 'string' && deadLetter !== '');
+  const checked: RunOptions<never, never> = {
+    concurrency: count('concurrency', concurrency),
+    orderBy: valid('orderBy', orderBy, orderBy === 'key' || orderBy === 'partition', "must be 'partition' or 'key'"),
+    retry: {
+      attempts: count('retry.attempts', attempts),
+      backoffMs: valid('retry.backoffMs', backoffMs, backoffMs >= 0, 'must be at least 0'),
+    },
+    deadLetter: valid('deadLetter', deadLetter, isDeadLetter, 'must be a topic or a function'),
+  };
+  return { ...given, ...checked, signal: signal ?? undefined, exactlyOnce };
 }

@@ -27,10 +27,7 @@ export function groupHostOf<K, V>(
       return partitions.processed(asked);
     },
     skipped: (includeNew) => (delivery.runs.isTransactional ? [] : partitions.skipped(includeNew)),
-    onCommitted: (offsets) => {
-      partitions.onCommitted(offsets);
-      delivery.onCommitted(offsets);
-    },
+    onCommitted: (offsets) => partitions.onCommitted(offsets),
     drain: (asked) => delivery.runs.drain(asked),
     awaitingCommitted: () => partitions.awaitingCommitted(),
     applyCommitted: (offsets) => partitions.applyCommitted(offsets),

@@ -1,3 +1,4 @@
+import { reserveMs } from '../closing.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ConsumerConfig } from '../config.ts';
 import { IllegalStateError } from '../errors.ts';
@@ -15,6 +16,8 @@ export interface ClosingSteps {
   readonly stopDelivery: () => void;
   /** Resolves when the running loop has committed its current records or has requested more. */
   readonly loopFinished: () => Promise<void>;
+  readonly handlersFinished: () => Promise<void>;
+  readonly abortHandlers: () => void;
   readonly stopFetching: () => void;
 }
 
@@ -29,6 +32,7 @@ export class ConsumerLifecycle {
    */
   #hasLeft = false;
   #closed: Promise<void> | undefined;
+  #expire: (() => void) | undefined;
 
   constructor(cluster: Cluster, config: ConsumerConfig, steps: ClosingSteps) {
     this.#cluster = cluster;
@@ -50,27 +54,41 @@ export class ConsumerLifecycle {
     if (this.#hasLeft) this.checkOpen();
   }
 
-  /** Later calls return the result of the first call. */
-  close(timeoutMs = closeTimeoutMs): Promise<void> {
-    this.#closed ??= this.#close(timeoutMs);
-    return this.#closed;
+  /** Later calls return the result of the first call, and can shorten its time limit. */
+  close(timeoutMs: number | undefined): Promise<void> {
+    if (this.#closed !== undefined && timeoutMs === undefined) return this.#closed;
+    const limitMs = timeoutMs ?? closeTimeoutMs;
+    const { timers } = this.#cluster.runtime;
+    // A handler that never ends must leave time to commit the other records and to leave the group.
+    const workMs = limitMs - reserveMs(limitMs);
+    const limits = [timers.after(workMs, this.#steps.abortHandlers), timers.after(limitMs, () => this.#expire?.())];
+    this.#closed ??= this.#close(workMs, limitMs);
+    return this.#closed.finally(() => limits.map((timer) => timer.cancel()));
   }
 
-  async #close(timeoutMs: number): Promise<void> {
+  async #close(workMs: number, limitMs: number): Promise<void> {
     const cluster = this.#cluster;
     const group = this.#steps.group();
+    const expired = new Promise<void>((resolve) => {
+      this.#expire = resolve;
+    });
     this.#isClosed = true;
     this.#steps.stopDelivery();
-    const deadlineMs = cluster.nowMs() + timeoutMs;
+    const beganMs = cluster.nowMs();
     if (group?.isSubscribed && !this.#config['enable.auto.commit']) {
-      await until(cluster, this.#steps.loopFinished(), Math.min(deadlineMs, cluster.nowMs() + loopFinishMs));
+      await until(
+        cluster,
+        Promise.race([this.#steps.loopFinished(), expired]),
+        beganMs + Math.min(workMs, loopFinishMs),
+      );
     }
     try {
-      await group?.close(Math.max(0, deadlineMs - cluster.nowMs()));
+      await (group?.close(beganMs + limitMs, expired) ?? this.#steps.handlersFinished());
     } finally {
       this.#hasLeft = true;
       this.#steps.stopFetching();
-      await cluster.close();
+      // A connection to a silent broker lingers for a second.
+      await Promise.race([cluster.close(), expired]);
     }
   }
 }

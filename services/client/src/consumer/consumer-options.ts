@@ -1,7 +1,6 @@
 import type { KafkaError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
-import type { Deserializers } from './consumer-record.ts';
-import type { DeserializationCounters } from './deserialization.ts';
+import type { GuardedDeserializers } from './deserialization.ts';
 import type { GroupAssignor } from './groups/assignors/assignor.ts';
 import type { OffsetToCommit } from './groups/committed-offset.ts';
 import type { DeadLetterWriter } from './record-runner.ts';
@@ -12,8 +11,17 @@ export interface PollOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Options of `records` and `batches`. */
+export interface LoopOptions extends PollOptions {
+  /**
+   * If a loop is left by `break` or an error, the next read returns its last record or batch again, unless it was
+   * committed. Default: false, which continues with the next record.
+   */
+  readonly repeatUnfinished?: boolean | undefined;
+}
+
 /** Options of `batches`. */
-export interface BatchesOptions extends PollOptions {
+export interface BatchesOptions extends LoopOptions {
   /** Maximum number of records in one batch; default: `max.poll.records`. */
   readonly maxRecords?: number | undefined;
   /**
@@ -36,7 +44,7 @@ export interface CommitOptions {
 
 /** Options of `close`. */
 export interface ConsumerCloseOptions {
-  /** Time limit in milliseconds for the last commit, the rebalance listener and leaving the group; default: 30 s. */
+  /** Time limit in milliseconds for handlers, the last commit, the listener and leaving the group; default: 30 s. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -45,11 +53,11 @@ export type CommitCallback = (error: KafkaError | undefined, offsets: readonly O
 
 /** The parts of a consumer that are not settings. */
 export interface ConsumerParts<K, V> {
-  readonly deserializers: Deserializers<K, V> & { readonly counters: Readonly<DeserializationCounters> };
+  readonly deserializers: GuardedDeserializers<K, V>;
   /** Custom assignors, which `partition.assignment.strategy` can name. */
   readonly assignors?: readonly GroupAssignor[] | undefined;
   /** Returns a function that writes records that could not be processed to a topic. */
-  readonly deadLetterTo?: ((topic: string) => DeadLetterWriter<K, V>) | undefined;
+  readonly deadLetterTo: (topic: string) => DeadLetterWriter<K, V>;
 }
 
 /** The first record at or after a time. `offset` is undefined when there is none. */

@@ -16,9 +16,10 @@ import {
   offsetAtTime,
   withOffset,
 } from './offset-lookup.ts';
+import type { PartitionState } from './partition-state.ts';
 import type { DeliveryParts, RecordDelivery } from './record-delivery.ts';
 
-export interface PositionsParts<K, V> extends Omit<DeliveryParts<K, V>, 'deadLetterTo'> {
+export interface PositionsParts<K, V> extends Omit<DeliveryParts<K, V>, 'deadLetterTo' | 'deserializers'> {
   readonly delivery: RecordDelivery<K, V>;
 }
 
@@ -47,8 +48,7 @@ export class ConsumerPositions<K, V> {
     const target = Number(offset);
     if (!Number.isSafeInteger(target) || target < 0)
       throw new IllegalStateError(`${offset} is not an offset`, partition);
-    this.#partitions.seek(partition, target);
-    this.#delivery.dropUndelivered(partition.topic, partition.partition);
+    this.#beforeMove(partition).seek(target);
     this.#fetcher.wake();
   }
 
@@ -56,12 +56,19 @@ export class ConsumerPositions<K, V> {
     this.#lifecycle.checkOpen();
     checkPartitions(call, partitions);
     for (const partition of partitions.length === 0 ? this.#partitions.list() : partitions) {
-      const state = this.#partitions.get(partition);
-      state.resetTo(parseResetPolicy(policy));
-      state.isTouched = true;
-      this.#delivery.dropUndelivered(partition.topic, partition.partition);
+      this.#beforeMove(partition).resetTo(parseResetPolicy(policy));
     }
     this.#fetcher.wake();
+  }
+
+  /** A position that the application chooses refers to the topic that currently has this name. */
+  #beforeMove(partition: TopicPartition): PartitionState<K, V> {
+    const state = this.#partitions.get(partition);
+    state.source = 'application';
+    state.isTouched = true;
+    state.progress.discard();
+    this.#delivery.runs.runner?.onMoved(state);
+    return state;
   }
 
   async position(partition: TopicPartition, options: PollOptions): Promise<bigint> {
@@ -69,9 +76,7 @@ export class ConsumerPositions<K, V> {
     for (;;) {
       this.#lifecycle.checkInGroup();
       const state = this.#partitions.get(partition);
-      if (state.hasPosition) {
-        return this.#delivery.firstUnprocessed(partition.topic, partition.partition)?.offset ?? BigInt(state.position);
-      }
+      if (state.hasPosition) return state.next.offset;
       if (state.isAwaitingCommitted) this.#group()?.loadCommitted();
       if (state.failure !== undefined) throw state.failure;
       if (this.#cluster.nowMs() >= deadlineMs) {
@@ -122,17 +127,12 @@ export class ConsumerPositions<K, V> {
     const { isolationLevel } = this.#fetcher;
     return [...this.#partitions.values()].map((state) => {
       const { topic, partition } = state;
-      return {
-        topic,
-        partition,
-        lag: state.lag(this.#delivery.firstUnprocessed(topic, partition)?.offset, isolationLevel),
-      };
+      return { topic, partition, lag: state.lag(isolationLevel) };
     });
   }
 
-  currentLag({ topic, partition }: TopicPartition): bigint | undefined {
-    const state = this.#partitions.get({ topic, partition });
-    return state.lag(this.#delivery.firstUnprocessed(topic, partition)?.offset, this.#fetcher.isolationLevel);
+  currentLag(partition: TopicPartition): bigint | undefined {
+    return this.#partitions.get(partition).lag(this.#fetcher.isolationLevel);
   }
 
   currentEnds(partition: TopicPartition): { readable: number; highWatermark: number } {

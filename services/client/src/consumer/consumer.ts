@@ -14,6 +14,7 @@ import type {
   CommitOptions,
   ConsumerCloseOptions,
   ConsumerParts,
+  LoopOptions,
   OffsetAtTime,
   PartitionLag,
   PartitionOffset,
@@ -66,22 +67,25 @@ export class Consumer<K = Buffer, V = Buffer> {
     });
     this.#partitions = new AssignedPartitions(cluster, {
       begin: (state, reason) => fetcher.begin(state, reason),
-      firstUnprocessed: (topic, partition) => this.#delivery.firstUnprocessed(topic, partition),
-      drop: (topic, partition) => {
-        this.#delivery.dropUndelivered(topic, partition);
-        this.#delivery.runs.forget(topic, partition);
+      drop: (state) => {
+        state.progress.discard();
+        this.#delivery.runs.runner?.forget(state);
       },
       loadCommitted: () => this.#group?.loadCommitted(),
       onChange: () => fetcher.wake(),
     });
     this.#lifecycle = new ConsumerLifecycle(cluster, config, {
       group,
-      stopDelivery: () => this.#delivery.stop(),
+      stopDelivery: () => this.#delivery.polling.wake(),
       loopFinished: () => this.#delivery.progress.finished(),
+      handlersFinished: () => this.#delivery.runs.drain(this.assignment()),
+      abortHandlers: () => {
+        for (const state of this.#partitions.values()) this.#delivery.runs.runner?.forget(state);
+      },
       stopFetching: () => fetcher.close(),
     });
     const shared = { cluster, config, lifecycle: this.#lifecycle, partitions: this.#partitions, fetcher, group };
-    this.#delivery = new RecordDelivery({ ...shared, deadLetterTo: parts.deadLetterTo });
+    this.#delivery = new RecordDelivery({ ...shared, ...parts });
     this.#positions = new ConsumerPositions({ ...shared, delivery: this.#delivery });
     if (config['group.id'] === '') return;
     const host = groupHostOf(config, this.#partitions, this.#delivery);
@@ -246,13 +250,14 @@ export class Consumer<K = Buffer, V = Buffer> {
     const offsets = typeof first === 'function' || first === undefined ? this.#partitions.positions() : first;
     checkPartitions('commitAsync', offsets, ', offset: 5n');
     const done = this.#needGroup('commitAsync').commit(offsets, this.#apiDeadline());
-    done.then(
-      () => callback?.(undefined, offsets),
-      (error: KafkaError) => {
-        if (callback === undefined) this.#cluster.logger.warn({ err: error }, 'commit failed');
-        else callback(error, offsets);
-      },
-    );
+    const { logger } = this.#cluster;
+    const report = callback ?? ((err?: KafkaError): void => err && logger.warn({ err }, 'commit failed'));
+    done
+      .then(
+        () => report(undefined, offsets),
+        (error: KafkaError) => report(error, offsets),
+      )
+      .catch((err: unknown) => logger.error({ err }, 'the callback of commitAsync failed'));
   }
 
   /** Returns the group's committed offsets of these partitions, in their order. */
@@ -262,7 +267,10 @@ export class Consumer<K = Buffer, V = Buffer> {
     checkPartitions('committed', partitions);
     checkOptions('committed', options);
     const timeoutMs = options.timeoutMs ?? this.#config['default.api.timeout.ms'];
-    return group.committed(partitions, this.#cluster.nowMs() + timeoutMs);
+    return group.committed(
+      partitions.map(({ topic, partition }) => ({ topic, partition })),
+      this.#cluster.nowMs() + timeoutMs,
+    );
   }
 
   /**
@@ -279,15 +287,16 @@ export class Consumer<K = Buffer, V = Buffer> {
   }
 
   /**
-   * Iterates over the records until the consumer is closed. Leaving the loop loses no records, because the next
-   * iteration or poll continues with the next record.
+   * Iterates over the records until the consumer is closed. After `break` or an error, the next loop or poll continues
+   * with the next record. To receive the unfinished record again, use `records({ repeatUnfinished: true })`.
    */
   [Symbol.asyncIterator](): AsyncIterableIterator<ConsumerRecord<K, V>> {
     return this.records();
   }
 
-  /** Iterates over the records like the consumer itself, and accepts an `AbortSignal`. */
-  records(options: PollOptions = {}): AsyncIterableIterator<ConsumerRecord<K, V>> {
+  /** Iterates over the records like the consumer itself, with options. */
+  records(options: LoopOptions = {}): AsyncIterableIterator<ConsumerRecord<K, V>> {
+    this.#lifecycle.checkOpen();
     return this.#delivery.records(options);
   }
 
@@ -315,7 +324,6 @@ export class Consumer<K = Buffer, V = Buffer> {
     options: RunOptions<K, V> | ExactlyOnceOptions<never, never>,
     handler: RecordHandler<K, V> | TransactionalHandler<K, V, never, never>,
   ): Promise<void> {
-    this.#delivery.endIteration();
     return this.#delivery.runs.run(options as RunOptions<K, V>, handler as RecordHandler<K, V>);
   }
 
@@ -394,6 +402,11 @@ export class Consumer<K = Buffer, V = Buffer> {
   async close(options: ConsumerCloseOptions = {}): Promise<void> {
     checkOptions('close', options);
     return this.#lifecycle.close(options.timeoutMs);
+  }
+
+  /** @internal Resolves when the body of a loop has finished its current records. */
+  loopFinished(): Promise<void> {
+    return this.#delivery.progress.finished();
   }
 
   /** Same as `close()`. */

@@ -1,9 +1,7 @@
 import type { TopicPartition } from '../topic-partition.ts';
-import type { ConsumerRecord } from './consumer-record.ts';
 import type { PartitionState } from './partition-state.ts';
 
-export interface DeliveryGateParts<K, V> {
-  readonly find: (topic: string, partition: number) => PartitionState<K, V> | undefined;
+export interface DeliveryGateParts {
   /** Whether the partition is being revoked, is lost, or belongs to a topic that is no longer subscribed to. */
   readonly isLeaving: (partition: TopicPartition) => boolean;
   readonly isClosed: () => boolean;
@@ -13,46 +11,34 @@ export interface DeliveryGateParts<K, V> {
 
 /**
  * Decides whether the records of a partition may reach the application. Every way to read passes this gate immediately
- * before the application receives a record. A loop or a run that finds the gate closed puts its queued records of that
- * partition back, so that they are neither lost nor committed.
+ * before the application receives a record.
  */
 export class DeliveryGate<K, V> {
-  readonly #parts: DeliveryGateParts<K, V>;
-  /** Consecutive records usually belong to one partition, and a lookup would allocate a key for each of them. */
-  #last: PartitionState<K, V> | undefined;
+  readonly #parts: DeliveryGateParts;
 
-  constructor(parts: DeliveryGateParts<K, V>) {
+  constructor(parts: DeliveryGateParts) {
     this.#parts = parts;
   }
 
   /** Whether the consumer keeps the partition. Otherwise, its records and errors are left to its next owner. */
   isOwned(state: PartitionState<K, V>): boolean {
-    return !this.#parts.isClosed() && !this.#parts.isLeaving(state);
+    return state.isAssigned && !this.#parts.isClosed() && !this.#parts.isLeaving(state);
   }
 
   isOpen(state: PartitionState<K, V>): boolean {
     return !state.isPaused && this.isOwned(state);
   }
 
-  admits({ topic, partition }: TopicPartition): boolean {
+  /** A closed gate returns the partition's waiting records to its buffer. */
+  admits(state: PartitionState<K, V>): boolean {
     this.#parts.checkSession();
-    const last = this.#last;
-    const isSame = last?.partition === partition && last.topic === topic && last.isAssigned;
-    if (!isSame) this.#last = this.#parts.find(topic, partition);
-    return this.#last !== undefined && this.isOpen(this.#last);
+    if (this.isOpen(state)) return true;
+    state.putBack();
+    return false;
   }
 
   /** Returns the partitions that are open and have moved over offsets without records for the application. */
   skipping(states: Iterable<PartitionState<K, V>>): PartitionState<K, V>[] {
     return [...states].filter((state) => state.hasSkipped && this.isOpen(state));
-  }
-
-  /** Returns records to the buffers of their partitions. */
-  putBack(records: readonly ConsumerRecord<K, V>[]): void {
-    for (let from = 0, to = 0; from < records.length; from = to) {
-      const { topic, partition } = records[from] as ConsumerRecord<K, V>;
-      while (records[to]?.partition === partition && records[to]?.topic === topic) to++;
-      this.#parts.find(topic, partition)?.putBack(records.slice(from, to));
-    }
   }
 }

@@ -1,4 +1,5 @@
 import { channels } from '../diagnostics/channels.ts';
+import { ConfigError } from '../errors.ts';
 import type { ClientLogger } from '../logger.ts';
 import type { AsyncDeserializer } from '../serialization/serde.ts';
 import { type ConsumerRecord, type Deserializers, RecordDeserializationError } from './consumer-record.ts';
@@ -12,8 +13,12 @@ import { type ConsumerRecord, type Deserializers, RecordDeserializationError } f
  */
 export type DeserializationPolicy = 'fail' | 'skip' | 'raw';
 
-/** Called for each record that cannot be deserialized. Returns the policy for that record, and must not throw. */
-export type DeserializationErrorHandler = (error: RecordDeserializationError) => DeserializationPolicy;
+/** Called for each record that cannot be deserialized. Returns the policy for that record. An error means `fail`. */
+export type DeserializationErrorHandler = (
+  error: RecordDeserializationError,
+) => DeserializationPolicy | PromiseLike<DeserializationPolicy>;
+
+const policyRule = "'fail', 'skip' or 'raw'";
 
 /** Counters since the consumer was created. */
 export interface DeserializationCounters {
@@ -35,6 +40,7 @@ export interface RecordBytes {
   readonly value: Buffer | null;
 }
 
+type Content = Pick<ConsumerRecord, 'key' | 'value' | 'headers'>;
 type Applied<K, V> = ReturnType<Deserializers<K, V>['apply']>;
 
 /** Applies the application's deserializers, and its policy when they fail. */
@@ -49,7 +55,7 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
    * The bytes of the records returned since `keepBytes`. They are kept as long as the application references the
    * records.
    */
-  #bytes: WeakMap<object, RecordBytes> | undefined;
+  #bytes: WeakMap<object, Content> | undefined;
 
   constructor(
     parts: { readonly key?: AsyncDeserializer<K> | undefined; readonly value?: AsyncDeserializer<V> | undefined },
@@ -61,19 +67,54 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
     this.#value = parts.value;
     this.#onError = onError;
     this.#logger = logger;
+    if (typeof onError === 'function' || ['fail', 'skip', 'raw'].includes(onError)) return;
+    const rule = `'onDeserializationError' must be a function, ${policyRule}, not '${String(onError)}'`;
+    // An unknown value skips records, which is harmless only if the application has meant that.
+    if (!/skip|ignore|continue|drop|discard|log|warn/i.test(String(onError))) throw new ConfigError(rule);
+    logger.warn({}, `${rule}; 'skip' applies`);
   }
 
-  /** Makes `bytesOf` return the original bytes of all records from now on, so that they can be written unchanged. */
-  keepBytes(): void {
-    this.#bytes ??= new WeakMap();
+  /** Makes `bytesOf` return the original bytes of all records from now on. Returns whether that is a change. */
+  keepBytes(): boolean {
+    if (this.#bytes !== undefined || (this.#key ?? this.#value) === undefined) return false;
+    this.#bytes = new WeakMap();
+    return true;
   }
 
   bytesOf(record: object): RecordBytes | undefined {
     return this.#bytes?.get(record);
   }
 
+  /**
+   * Returns a function that undoes all later changes to the record, also inside its bytes and objects. Objects cannot
+   * be copied in general, so they are deserialized again. Requires `keepBytes`.
+   */
+  preserve(record: ConsumerRecord<K, V>): () => Promise<ConsumerRecord<K, V>> {
+    const fields = { ...record };
+    const kept = this.#bytes?.get(record);
+    const original = kept ?? copied(record as Content);
+    return async () => {
+      const raw = { ...fields, ...copied(original) };
+      const content: { key: unknown; value: unknown } = { key: fields.key, value: fields.value };
+      for (const [part, deserializer] of [
+        ['key', this.#key],
+        ['value', this.#value],
+      ] as const) {
+        try {
+          if (typeof fields[part] === 'object') content[part] = await deserialized(kept && deserializer, raw, part);
+        } catch (error) {
+          this.#logger.warn({ err: error, offset: String(raw.offset) }, `could not restore the ${part} of a record`);
+        }
+      }
+      const restored = Object.isFrozen(record) ? Object.create(Object.getPrototypeOf(record)) : record;
+      if (kept !== undefined) this.#bytes?.set(restored, original);
+      return Object.assign(restored, raw, content);
+    };
+  }
+
   apply(raw: ConsumerRecord): Applied<K, V> {
     if (this.#key === undefined && this.#value === undefined) return raw as unknown as ConsumerRecord<K, V>;
+    this.#bytes?.set(raw, copied(raw));
     let key: unknown;
     try {
       key = deserialized(this.#key, raw, 'key');
@@ -102,12 +143,11 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
   }
 
   #completed(raw: ConsumerRecord, key: unknown, value: unknown): ConsumerRecord<K, V> {
-    this.#bytes?.set(raw, { key: raw.key, value: raw.value });
     // Changes the record in place, which saves an object per record.
     return Object.assign(raw as ConsumerRecord<never, never>, { key, value }) as ConsumerRecord<K, V>;
   }
 
-  #failed(raw: ConsumerRecord, part: 'key' | 'value', cause: unknown): ConsumerRecord<K, V> | undefined {
+  #failed(raw: ConsumerRecord, part: 'key' | 'value', cause: unknown): Applied<K, V> {
     const { topic, partition, offset } = raw;
     const reason = cause instanceof Error ? cause.message : String(cause);
     const message = `the ${part} of the record at offset ${offset} of ${topic}-${partition} cannot be deserialized: ${reason}`;
@@ -119,28 +159,41 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
       origin: part,
       record: raw,
     });
-    const policy = typeof this.#onError === 'function' ? this.#onError(error) : this.#onError;
+    // The error handler may change its record, for example to forward it.
+    const unchanged = Object.assign(Object.create(Object.getPrototypeOf(raw)), raw, { error });
+    const result = typeof this.#onError === 'function' ? this.#onError(error) : this.#onError;
+    if (!isThenable(result)) return this.#follow(result, error, unchanged);
+    return Promise.resolve(result).then((awaited) => this.#follow(awaited, error, unchanged));
+  }
+
+  #follow(
+    result: unknown,
+    error: RecordDeserializationError,
+    raw: ConsumerRecord<K, V>,
+  ): ConsumerRecord<K, V> | undefined {
+    const policy = result === 'fail' || result === 'raw' ? result : 'skip';
     if (channels.undecodable.hasSubscribers) channels.undecodable.publish({ ...this.#name, error, policy });
-    switch (policy) {
-      case 'fail':
-        throw error;
-      case 'skip':
-        this.counters.skippedRecords++;
-        if (this.counters.skippedRecords <= skipsLogged || this.counters.skippedRecords % skipsLoggedEvery === 0)
-          this.#logger.warn(
-            { err: error, topic, partition, offset: String(offset), ...this.counters },
-            'skipped a record that cannot be deserialized',
-          );
-        return undefined;
-      case 'raw':
-        this.counters.rawRecords++;
-        return Object.assign(Object.create(Object.getPrototypeOf(raw)), raw, { error });
+    if (policy === 'fail') throw error;
+    if (policy === 'raw') {
+      this.counters.rawRecords++;
+      return raw;
     }
+    const count = ++this.counters.skippedRecords;
+    if (count > skipsLogged && count % skipsLoggedEvery !== 0) return undefined;
+    const fields = { err: error, topic: raw.topic, partition: raw.partition, offset: String(raw.offset) };
+    const reason = result === policy ? '' : `, because onDeserializationError did not return ${policyRule}`;
+    this.#logger.warn({ ...fields, ...this.counters }, `skipped a record that cannot be deserialized${reason}`);
+    return undefined;
   }
 }
 
-function deserialized<T>(
-  deserializer: AsyncDeserializer<T> | undefined,
+function copied({ key, value, headers }: Content): Content {
+  const copy = (bytes: Buffer | null): Buffer | null => bytes && Buffer.from(bytes);
+  return { key: copy(key), value: copy(value), headers: headers.map(([name, bytes]) => [name, copy(bytes)]) };
+}
+
+function deserialized(
+  deserializer: AsyncDeserializer<unknown> | undefined,
   raw: ConsumerRecord,
   part: 'key' | 'value',
 ): unknown {

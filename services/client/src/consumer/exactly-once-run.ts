@@ -16,15 +16,16 @@ import type { ConsumerRecord } from './consumer-record.ts';
 import type { OffsetToCommit } from './groups/committed-offset.ts';
 import type { ConsumerGroup } from './groups/consumer-group.ts';
 import type { HandlerRunsParts } from './handler-runs-parts.ts';
+import type { OpenRecords } from './open-records.ts';
 import type { PartitionState } from './partition-state.ts';
 import { iterationPollMs } from './poll-loop.ts';
 import { type ExactlyOnceOptions, RecordRunner, type TransactionalHandler } from './record-runner.ts';
 
 /** Keeps the consumer informed about the records that are being processed. */
 export interface RunnerHost<K, V> {
-  readonly begin: (runner: RecordRunner<K, V>) => void;
+  runner: RecordRunner<K, V> | undefined;
   /** Rewinds the consumer, so that unprocessed records are read again. */
-  readonly end: () => void;
+  endRunner(): void;
 }
 
 /** The part of a transaction that concerns one partition. */
@@ -39,7 +40,7 @@ interface Share<K, V> {
 
 /** The input of a transaction. It has no records if only transaction markers or aborted records have arrived. */
 interface Input<K, V> {
-  readonly records: readonly ConsumerRecord<K, V>[];
+  readonly records: readonly OpenRecords<K, V>[];
   readonly shares: ReadonlyMap<string, Share<K, V>>;
 }
 
@@ -126,10 +127,8 @@ export class ExactlyOnceRun<K, V> {
       const records = await polling.poll({
         ...{ timeoutMs: iterationPollMs, max, signal, isContinued: this.#hasPolled },
         isEnough: () => skipping().length > 0,
-        onRecords: (polled) => {
-          for (const record of polled) include(partitions.get(record), Number(record.offset));
-        },
       });
+      for (const { state, offset, stage } of records) if (stage !== 'closed') include(state, Number(offset));
       this.#hasPolled = true;
       for (const state of skipping()) include(state, state.skippedFrom);
       return { records, shares };
@@ -167,6 +166,7 @@ export class ExactlyOnceRun<K, V> {
     const { cluster, partitions, progress } = this.#parts;
     const { memberId, life } = this.#group.identity;
     const beganMs = cluster.nowMs();
+    const count = input.records.reduce((sum, open) => sum + open.allWaiting.length, 0);
     let handledMs = beganMs;
     let offsets: OffsetToCommit[] = [];
     progress.isWorking = true;
@@ -184,16 +184,16 @@ export class ExactlyOnceRun<K, V> {
       });
       partitions.onCommitted(offsets);
       for (const { topic, partition, offset } of offsets) partitions.find(topic, partition)?.onTaken(Number(offset));
-      this.#host.end();
+      this.#host.endRunner();
     } catch (error) {
-      this.#host.end();
+      this.#host.endRunner();
       const retained = [...input.shares].filter(([, { state }]) => state.isAssigned);
       partitions.restart(new Map(retained.map(([key, { firstOffset }]) => [key, firstOffset])));
       throw error;
     } finally {
       progress.finish();
     }
-    if (input.records.length > 0) this.#adapt(input.records.length, handledMs - beganMs, cluster.nowMs() - handledMs);
+    if (count > 0) this.#adapt(count, handledMs - beganMs, cluster.nowMs() - handledMs);
   }
 
   /** The longer a commit takes, the more records a transaction contains. */
@@ -236,10 +236,10 @@ export class ExactlyOnceRun<K, V> {
         share.lastStarted = Math.max(share.lastStarted, Number(record.offset));
         return handler(record, { ...context, attempt, transaction });
       },
-      { poll, gate, wakePoll: () => wake(), isClosed, deadLetter: undefined },
+      { poll, gate, wakePoll: () => wake(), isClosed },
     );
-    runner.add(records.filter((record) => !hasMoved(shareOf(record))));
-    this.#host.begin(runner);
+    runner.add(records);
+    this.#host.runner = runner;
     return async (begun) => {
       transaction = begun;
       const timer = cluster.runtime.timers.after(begun.timeoutMs * timeoutShare, () => stop.abort());

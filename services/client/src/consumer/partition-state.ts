@@ -3,6 +3,7 @@ import type { KafkaError } from '../errors.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
 import type { FetchedData } from './fetched-data.ts';
 import type { PartitionActivity } from './partition-activity.ts';
+import { type Mark, PartitionProgress } from './partition-progress.ts';
 import { ReadReplica } from './read-replica.ts';
 
 /** The fetch session that contains a partition. */
@@ -16,12 +17,12 @@ export interface FormerTopic {
   /** The offset after the last record that was returned to the application. */
   readonly delivered: number;
   /** The first record that was not processed; undefined if there was no position. */
-  readonly resume: { readonly offset: number; readonly epoch: number } | undefined;
+  readonly resume: Mark | undefined;
 }
 
 /**
  * The state of one assigned partition. `fetchOffset` advances as responses arrive, `readOffset` as they are decoded,
- * and `position` as records are returned to the application. Responses wait in `buffered`, and records in `decoded`.
+ * and `position` as records leave the buffer for `progress`. Responses wait in `buffered`, and records in `decoded`.
  */
 export class PartitionState<K, V> {
   readonly topic: string;
@@ -35,7 +36,7 @@ export class PartitionState<K, V> {
   readOffset = -1;
   /** The leader epoch of the record before `readOffset`; -1 if unknown. */
   readEpoch = -1;
-  /** Records that a loop has put back or that an asynchronous deserializer has completed, in the order of offsets. */
+  /** Records that are deserialized and not open yet, in the order of offsets. */
   decoded: ConsumerRecord<K, V>[] = [];
   /** An asynchronous deserializer is working on the record at `readOffset`. */
   isDecoding = false;
@@ -55,12 +56,9 @@ export class PartitionState<K, V> {
   isAwaitingCommitted = false;
   /** The start offset if the group has no committed offset. If undefined, `auto.offset.reset` applies. */
   startWithoutOffset: number | undefined;
-  /**
-   * The offset up to which the application has processed records, meaning that it has received them and requested more.
-   * Automatic commits use this offset.
-   */
-  processed = -1;
-  processedEpoch = -1;
+  /** While records from `startWithoutOffset` up to this offset are repeated, only a new commit among them applies. */
+  repeatedUpTo: number | undefined;
+  readonly progress = new PartitionProgress<K, V>();
   /** The last committed offset that is known; -1 when there is none. */
   committed = -1;
   committedMetadata: string | undefined;
@@ -103,7 +101,7 @@ export class PartitionState<K, V> {
     if (failure !== undefined) this.#activity?.readable.add(this);
   }
 
-  /** Offset of the next record for the application. Valid only while `hasPosition`. */
+  /** Offset of the next record of the buffer. Valid only while `hasPosition`. */
   get position(): number {
     const first = this.decoded[0];
     return first === undefined ? this.readOffset : Number(first.offset);
@@ -112,6 +110,11 @@ export class PartitionState<K, V> {
   /** The leader epoch at the position; -1 if unknown. */
   get positionEpoch(): number {
     return this.decoded[0]?.leaderEpoch ?? this.readEpoch;
+  }
+
+  /** The position as the application sees it, which precedes the records that wait in a loop or a run. */
+  get next(): Mark {
+    return this.progress.next({ offset: BigInt(this.position), leaderEpoch: this.positionEpoch });
   }
 
   /** Whether the position has moved over offsets that hold no record for the application. */
@@ -135,14 +138,11 @@ export class PartitionState<K, V> {
     this.#activity?.unfetched.add(this);
   }
 
-  /**
-   * Number of records between the position (or `from`, the first unprocessed record) and the end of the readable
-   * records; undefined when it is unknown.
-   */
-  lag(from: bigint | undefined, isolationLevel: number): bigint | undefined {
+  /** Number of records between `next` and the end of the readable records; undefined when it is unknown. */
+  lag(isolationLevel: number): bigint | undefined {
     const end = isolationLevel === 1 ? this.lastStableOffset : this.highWatermark;
     if (end < 0 || !this.hasPosition) return undefined;
-    return BigInt(Math.max(0, end - Number(from ?? this.position)));
+    return BigInt(Math.max(0, end - Number(this.next.offset)));
   }
 
   /** Records up to `offset` were decoded or skipped. */
@@ -161,10 +161,22 @@ export class PartitionState<K, V> {
   }
 
   /** Takes back records that left the buffer but did not reach the application. The position returns to the first. */
-  putBack(records: readonly ConsumerRecord<K, V>[]): void {
+  putBack(): void {
+    const records = [...this.progress.open].flatMap((open) => open.removeWaiting());
+    if (records.length === 0) return;
     this.decoded = [...records, ...this.decoded].sort((a, b) => Number(a.offset - b.offset));
     this.#activity?.readable.add(this);
     this.#activity?.moved.add(this);
+  }
+
+  /**
+   * Fetches open records again, because the application may have changed them. `asksGroup` is for offsets that may have
+   * been committed in a transaction, of which the consumer does not learn.
+   */
+  repeatFrom({ offset, leaderEpoch }: Mark, asksGroup = false): void {
+    this.progress.discard();
+    if (asksGroup) this.awaitCommitted(Number(offset), this.position);
+    else this.seek(Number(offset), leaderEpoch);
   }
 
   /** Stops at the record that cannot be decoded. The records before it are still returned. */
@@ -185,16 +197,17 @@ export class PartitionState<K, V> {
     this.fetchOffset = offset;
     this.fetchEpoch = leaderEpoch;
     this.skippedFrom = Math.max(this.skippedFrom, offset);
-    if (offset >= this.processed) return;
-    this.processed = offset;
-    this.processedEpoch = leaderEpoch;
+    const { progress } = this;
+    if (offset < (progress.processed?.offset ?? -1)) progress.advance({ offset: BigInt(offset), leaderEpoch });
+    if (offset <= (progress.passed ?? -1)) progress.passed = undefined;
   }
 
   /** Continues from the group's committed offset, or from this one if there is none. */
-  awaitCommitted(startWithoutOffset: number | undefined): void {
+  awaitCommitted(startWithoutOffset: number | undefined, repeatedUpTo?: number): void {
     this.#forget();
     this.isAwaitingCommitted = true;
     this.startWithoutOffset = startWithoutOffset;
+    this.repeatedUpTo = repeatedUpTo;
     this.reset = undefined;
   }
 
@@ -226,8 +239,8 @@ export class PartitionState<K, V> {
 
   /** Discards the processed, committed and end offsets of a topic that no longer exists. */
   forgetProgress(): void {
-    this.processed = -1;
-    this.processedEpoch = -1;
+    this.progress.processed = undefined;
+    this.progress.passed = undefined;
     this.committed = -1;
     this.skippedFrom = -1;
     this.highWatermark = -1;

@@ -1,13 +1,14 @@
-import type { DecodeBudget } from '@naru/record';
 import type { Timer } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
+import { channels } from '../diagnostics/channels.ts';
 import { announceReceived } from '../diagnostics/consumer-messages.ts';
 import { IllegalStateError, WakeupError } from '../errors.ts';
+import { EventLoopShare } from '../event-loop-share.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
-import type { BufferedRecords } from './buffered-records.ts';
-import type { ConsumerRecord } from './consumer-record.ts';
+import type { BufferedRecords, TakeLimits } from './buffered-records.ts';
 import type { Fetcher } from './fetcher.ts';
 import type { ConsumerGroup } from './groups/consumer-group.ts';
+import type { OpenRecords } from './open-records.ts';
 
 /** How long an iteration waits in one poll. It determines only how often an idle loop runs. */
 export const iterationPollMs = 60_000;
@@ -29,23 +30,19 @@ export interface PollLoopParts<K, V> {
   readonly checkOpen: () => void;
 }
 
-export interface PollRequest<K, V> {
+export interface PollRequest extends TakeLimits {
   readonly timeoutMs: number;
-  readonly max: number;
   readonly signal: AbortSignal | undefined;
-  readonly partitionsMax?: number;
-  readonly budget?: DecodeBudget | undefined;
   /** Returns true when the caller has other work to do. */
   readonly isEnough?: () => boolean;
   /** The poll continues a wait, so it does not fail if the application has unsubscribed in the meantime. */
   readonly isContinued?: boolean;
-  /** Receives the records before any other code runs, so that no seek or commit can overlook them. */
-  readonly onRecords?: (records: ConsumerRecord<K, V>[]) => void;
 }
 
 /** Waits for records, for the consumer's group and for wakeups. Only one poll can run at a time. */
 export class PollLoop<K, V> {
   readonly #parts: PollLoopParts<K, V>;
+  readonly #share: EventLoopShare;
   #isPolling = false;
   #isWakeupPending = false;
   /** The waiting poll, and calls that wait for a position. */
@@ -54,6 +51,7 @@ export class PollLoop<K, V> {
 
   constructor(parts: PollLoopParts<K, V>) {
     this.#parts = parts;
+    this.#share = EventLoopShare.of(parts.cluster.runtime);
   }
 
   /** Makes a waiting poll check its conditions again. */
@@ -79,26 +77,30 @@ export class PollLoop<K, V> {
     this.wake();
   }
 
-  async poll(request: PollRequest<K, V>): Promise<ConsumerRecord<K, V>[]> {
-    const { max, signal, isEnough, budget, partitionsMax = Number.POSITIVE_INFINITY } = request;
+  /** Also adds the records to `held`, where the next read finds them even if the caller never continues. */
+  async poll(request: PollRequest, held?: OpenRecords<K, V>[]): Promise<OpenRecords<K, V>[]> {
+    const { signal, isEnough, budget } = request;
     const { cluster, name, buffered, partitions } = this.#parts;
     const group = this.#enter(request.isContinued ?? false);
     try {
       const beganMs = cluster.nowMs();
       const deadlineMs = beganMs + request.timeoutMs;
+      const turn = this.#share.turnIfDue();
+      if (turn !== undefined) await turn;
       for (;;) {
         // While the rebalance listener is running, the poll waits for it regardless of its own timeout.
         if (!group?.isBusy) {
           this.#checkBeforeRead(signal);
           const mayRead = group?.mayRead() ?? true;
-          const records = mayRead ? this.#collect(max, partitionsMax, budget) : [];
+          const records = mayRead ? this.#collect(request) : [];
           // The position may have passed transaction markers, which the next automatic commit must include.
           if (records.length === 0) partitions.markSkipped();
-          else request.onRecords?.(records);
+          else held?.push(...records);
           const isIdle = records.length === 0 && !isEnough?.();
           const commitCheckMs = (isIdle ? group?.commitIfDue() : undefined) ?? Number.POSITIVE_INFINITY;
           if (!isIdle || budget?.isSpent || cluster.nowMs() >= deadlineMs) {
-            announceReceived(name, records, beganMs, cluster.runtime.clock);
+            if (!channels.receive.hasSubscribers) return records;
+            for (const open of records) announceReceived(name, open.allWaiting, beganMs, cluster.runtime.clock);
             return records;
           }
           const isMore = mayRead && buffered.isInterrupted;
@@ -144,9 +146,8 @@ export class PollLoop<K, V> {
    */
   beforeRecord(): Promise<void> | undefined {
     const group = this.#parts.group();
-    if (group === undefined) return undefined;
-    group.onActive();
-    return group.needsPoll ? this.serveGroup(group) : undefined;
+    group?.onActive();
+    return group?.needsPoll ? this.serveGroup(group) : this.#share.turnIfDue();
   }
 
   /** Runs a poll that returns no records. */
@@ -154,9 +155,9 @@ export class PollLoop<K, V> {
     await this.poll({ timeoutMs: iterationPollMs, max: 0, signal: undefined, isEnough: () => !group.needsPoll });
   }
 
-  #collect(max: number, partitionsMax: number, budget: DecodeBudget | undefined): ConsumerRecord<K, V>[] {
+  #collect(limits: TakeLimits): OpenRecords<K, V>[] {
     try {
-      return this.#parts.buffered.take(max, partitionsMax, budget);
+      return this.#parts.buffered.take(limits);
     } finally {
       this.#parts.fetcher.wake();
     }

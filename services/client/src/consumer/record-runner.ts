@@ -3,13 +3,15 @@ import { backoffMs, sleep } from '@naru/runtime';
 import { captureContext } from '../async-context.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { KafkaError } from '../errors.ts';
+import { EventLoopShare } from '../event-loop-share.ts';
 import type { Producer } from '../producer/producer.ts';
 import type { Transaction } from '../producer/transactions/transaction.ts';
-import { partitionKey, type TopicPartition } from '../topic-partition.ts';
-import type { UnprocessedRecord } from './assigned-partitions.ts';
+import { partitionKey } from '../topic-partition.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
 import type { DeliveryGate } from './delivery-gate.ts';
 import { until } from './groups/processed-commits.ts';
+import { OpenRecords } from './open-records.ts';
+import type { PartitionState } from './partition-state.ts';
 
 /** How `run` retries a record whose handler failed. */
 export interface RetryOptions {
@@ -47,7 +49,7 @@ export interface RunOptions<K, V> {
    * The topic or function that receives a record after all attempts have failed. Without it, `run` throws the handler's
    * error, and the next consumer of the partition reads the record again.
    */
-  readonly deadLetter?: string | DeadLetterFunction<K, V> | undefined;
+  readonly deadLetter?: string | DeadLetterFunction<K, V> | null | undefined;
   /**
    * Aborting ends `run`, which waits for the running handlers, commits the offsets of processed records and resolves.
    */
@@ -99,7 +101,9 @@ export interface RunnerParts<K, V> {
   readonly wakePoll: () => void;
   /** Closing the consumer ends the run normally. */
   readonly isClosed: () => boolean;
-  readonly deadLetter: DeadLetterWriter<K, V> | undefined;
+  readonly deadLetter?: DeadLetterWriter<K, V> | null | undefined;
+  /** Returns a function that undoes a handler's changes to the record. Required for retries and dead letters. */
+  readonly preserve?: ((record: ConsumerRecord<K, V>) => () => Promise<ConsumerRecord<K, V>>) | undefined;
 }
 
 /**
@@ -115,45 +119,29 @@ const waitingPerHandler = 16;
 export const callingHandlerMs = 1_000;
 
 /** The record whose handler has made the current call. */
-const callingEntry = new AsyncLocalStorage<Entry<unknown, unknown>>();
+const callingRecord = new AsyncLocalStorage<OpenRecords<unknown, unknown>>();
 
-interface Entry<K, V> {
-  readonly record: ConsumerRecord<K, V>;
-  readonly work: PartitionWork<K, V>;
-  readonly lane: Lane<K, V>;
-  /** `dropped` means that the record no longer counts, because it was put back or the position has moved. */
-  state: 'waiting' | 'running' | 'done' | 'dropped';
-}
-
-/** The unprocessed records of one partition, in the order of their offsets. */
-interface PartitionWork<K, V> {
-  entries: Entry<K, V>[];
+/** The handlers of one partition. */
+interface PartitionWork {
+  readonly name: string;
   readonly lost: AbortController;
   /** Aborted when the records that are being handled get no further attempt. */
   stopped: AbortController;
-  /** The handlers that are running, each with a function to call when it ends. */
-  readonly running: Map<Entry<K, V>, (() => void)[]>;
 }
 
-/** Records that must be handled sequentially. */
+/** Records that must be handled sequentially. A lane exists while it is ready or its handler is running. */
 interface Lane<K, V> {
   readonly key: string;
-  readonly waiting: Entry<K, V>[];
-  isRunning: boolean;
+  waiting: OpenRecords<K, V>[];
 }
 
-/**
- * Runs several handlers concurrently and preserves the order within a partition or key. Handlers may finish out of
- * order, but the partition's offset advances only up to the first unprocessed record, so only processed records are
- * committed.
- */
+/** Runs several handlers concurrently and preserves the order within a partition or key. */
 export class RecordRunner<K, V> {
   readonly #cluster: Cluster;
   readonly #options: RunOptions<K, V>;
   readonly #handler: RecordHandler<K, V>;
   readonly #parts: RunnerParts<K, V>;
-  /** By topic and partition number, because every poll looks up the partitions that have unprocessed records. */
-  readonly #partitions = new Map<string, Map<number, PartitionWork<K, V>>>();
+  readonly #partitions = new Map<PartitionState<K, V>, PartitionWork>();
   readonly #lanes = new Map<string, Lane<K, V>>();
   readonly #ready: Lane<K, V>[] = [];
   readonly #concurrency: number;
@@ -161,17 +149,21 @@ export class RecordRunner<K, V> {
   /** The failed attempts of records that were put back between two attempts. */
   readonly #failedAttempts = new WeakMap<object, number>();
   readonly #inContext = captureContext();
-  #openCount = 0;
-  #runningCount = 0;
+  readonly #share: EventLoopShare;
+  readonly #running = new Set<OpenRecords<K, V>>();
+  /** Called when a handler has ended. */
+  readonly #watchers: (() => void)[] = [];
+  #waitingCount = 0;
+  #isYielding = false;
   #failure: { readonly error: unknown } | undefined;
-  #onIdle: (() => void) | undefined;
 
   constructor(cluster: Cluster, options: RunOptions<K, V>, handler: RecordHandler<K, V>, parts: RunnerParts<K, V>) {
     this.#cluster = cluster;
     this.#options = options;
     this.#handler = handler;
     this.#parts = parts;
-    this.#concurrency = Math.max(1, options.concurrency ?? 1);
+    this.#concurrency = options.concurrency ?? 1;
+    this.#share = EventLoopShare.of(cluster.runtime);
   }
 
   /**
@@ -188,195 +180,185 @@ export class RecordRunner<K, V> {
     } finally {
       signal?.removeEventListener('abort', onAbort);
       this.#stop.abort();
-      await this.#allHandlersEnded();
+      await this.#until(() => this.#running.size === 0);
     }
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 
   /** Whether all polled records are processed. */
   get isDone(): boolean {
-    return this.#openCount === 0;
+    return this.#queuedCount === 0;
   }
 
-  /** The first record of the partition that is not processed. */
-  firstUnprocessed(topic: string, partition: number): UnprocessedRecord | undefined {
-    return this.#partitions.get(topic)?.get(partition)?.entries[0]?.record;
+  get #queuedCount(): number {
+    return this.#waitingCount + this.#running.size;
+  }
+
+  get #isEnding(): boolean {
+    return this.#failure !== undefined || this.#stop.signal.aborted;
   }
 
   /** Queues polled records. Their handlers start when the poll has returned. */
-  add(records: readonly ConsumerRecord<K, V>[]): void {
-    for (const record of records) this.#enqueue(record);
+  add(polled: readonly OpenRecords<K, V>[]): void {
+    for (const records of polled) {
+      const { state } = records;
+      // All records are open before a key's `toJSON` can run.
+      for (const open of records.removeWaiting().map((record) => new OpenRecords(state, [record]))) this.#enqueue(open);
+    }
   }
 
   /**
    * Resolves when the running handlers of these partitions have finished, and returns false if the caller is one of
    * them and is still running. The gate is already closed, so no further handler starts.
    */
-  async drain(partitions: readonly TopicPartition[]): Promise<boolean> {
-    const caller = callingEntry.getStore();
-    const waits: Promise<unknown>[] = [];
-    for (const { topic, partition } of partitions) {
-      const work = this.#partitions.get(topic)?.get(partition);
-      work?.stopped.abort();
-      for (const [entry, onEnd] of work?.running ?? []) {
-        const ended = new Promise<void>((resolve) => onEnd.push(resolve));
-        waits.push(entry === caller ? until(this.#cluster, ended, this.#cluster.nowMs() + callingHandlerMs) : ended);
-      }
+  async drain(states: readonly PartitionState<K, V>[]): Promise<boolean> {
+    const caller = callingRecord.getStore() as OpenRecords<K, V>;
+    const callerDeadlineMs = this.#cluster.nowMs() + callingHandlerMs;
+    for (const state of states) this.#partitions.get(state)?.stopped.abort();
+    for (const open of [...this.#running].filter(({ state }) => states.includes(state))) {
+      const ended = this.#until(() => !this.#running.has(open) || !this.#partitions.has(open.state));
+      await (open === caller ? until(this.#cluster, ended, callerDeadlineMs) : ended);
     }
-    await Promise.all(waits);
-    return !caller?.work.running.has(caller);
+    return !this.#running.has(caller);
   }
 
-  /** Called when the position has moved. Running handlers finish, but their records no longer affect the position. */
-  drop(topic: string, partition: number): void {
-    const work = this.#partitions.get(topic)?.get(partition);
+  /** Called when the open records were discarded. Running handlers finish, but are not retried. */
+  onMoved(state: PartitionState<K, V>): void {
+    const work = this.#partitions.get(state);
     if (work === undefined) return;
     work.stopped.abort();
     work.stopped = new AbortController();
-    this.#remove(work, () => true);
-    this.#parts.wakePoll();
+    this.#removeClosed();
   }
 
-  /** Called when the partition is revoked. Aborts the signal of its running handlers. */
-  forget(topic: string, partition: number): void {
-    const ofTopic = this.#partitions.get(topic);
-    this.drop(topic, partition);
-    ofTopic?.get(partition)?.lost.abort(new Error(`${topic}-${partition} was revoked`));
-    ofTopic?.delete(partition);
-    if (ofTopic?.size === 0) this.#partitions.delete(topic);
+  /** Aborts the signal of the partition's running handlers. Their results no longer count. */
+  forget(state: PartitionState<K, V>): void {
+    this.onMoved(state);
+    this.#partitions.get(state)?.lost.abort(new Error(`${state.topic}-${state.partition} was revoked`));
+    this.#partitions.delete(state);
+    this.#notify();
   }
 
   async #dispatch(): Promise<void> {
-    const openMax = this.#concurrency * waitingPerHandler;
-    while (!this.#stop.signal.aborted && this.#failure === undefined) {
-      const room = Math.max(0, openMax - this.#openCount);
-      const isEnough = (): boolean =>
-        this.#failure !== undefined || this.#stop.signal.aborted || (room === 0 && this.#openCount <= openMax / 2);
+    const queuedMax = this.#concurrency * waitingPerHandler;
+    const hasRoom = (): boolean => this.#queuedCount <= queuedMax / 2;
+    while (!this.#isEnding) {
+      const room = Math.max(0, queuedMax - this.#queuedCount);
       try {
-        await this.#parts.poll(room, isEnough, this.#stop.signal);
+        await this.#parts.poll(room, () => this.#isEnding || (room === 0 && hasRoom()), this.#stop.signal);
       } catch (error) {
         if (this.#stop.signal.aborted || this.#parts.isClosed()) return;
         // The records that precede the error of a partition are handled first.
-        if (error instanceof KafkaError && error.partition !== undefined) await this.#allHandlersEnded();
+        const isOfPartition = error instanceof KafkaError && error.partition !== undefined;
+        if (isOfPartition) await this.#until(() => this.#running.size === 0 && !this.#isYielding);
         throw error;
       }
       this.#start();
     }
   }
 
-  #enqueue(record: ConsumerRecord<K, V>): void {
-    const { topic, partition } = record;
-    const key = partitionKey(topic, partition);
-    let work = this.#partitions.get(topic)?.get(partition);
+  #enqueue(open: OpenRecords<K, V>): void {
+    const { state } = open;
+    let work = this.#partitions.get(state);
     if (work === undefined) {
-      work = { entries: [], lost: new AbortController(), stopped: new AbortController(), running: new Map() };
-      this.#partitions.set(topic, (this.#partitions.get(topic) ?? new Map()).set(partition, work));
+      const name = partitionKey(state.topic, state.partition);
+      work = { name, lost: new AbortController(), stopped: new AbortController() };
+      this.#partitions.set(state, work);
     }
-    const lane = this.#laneOf(this.#options.orderBy === 'key' ? `${key}/${keyText(record.key)}` : key);
-    const entry: Entry<K, V> = { record, work, lane, state: 'waiting' };
-    // A record that was put back can precede records that are running or done.
-    const before = work.entries.findLastIndex((other) => other.record.offset < record.offset);
-    work.entries.splice(before + 1, 0, entry);
     if (work.stopped.signal.aborted) work.stopped = new AbortController();
-    lane.waiting.push(entry);
-    this.#openCount++;
-    if (lane.waiting.length === 1 && !lane.isRunning) this.#ready.push(lane);
-  }
-
-  #laneOf(key: string): Lane<K, V> {
+    const key = this.#options.orderBy === 'key' ? `${work.name}/${keyText(open.waiting?.key)}` : work.name;
     let lane = this.#lanes.get(key);
     if (lane === undefined) {
-      lane = { key, waiting: [], isRunning: false };
+      lane = { key, waiting: [] };
       this.#lanes.set(key, lane);
+      this.#ready.push(lane);
     }
-    return lane;
+    lane.waiting.push(open);
+    this.#waitingCount++;
   }
 
-  #start(): void {
-    while (this.#runningCount < this.#concurrency && !this.#stop.signal.aborted && this.#failure === undefined) {
-      const lane = this.#ready.shift();
-      if (lane === undefined) return;
-      const entry = lane.waiting.shift();
-      if (entry === undefined) this.#lanes.delete(lane.key);
-      else if (entry.state === 'waiting' && this.#admit(entry)) void this.#work(entry);
+  #start(hasYielded = false): void {
+    for (
+      let mayYield = !hasYielded;
+      this.#running.size < this.#concurrency && this.#ready.length > 0;
+      mayYield = true
+    ) {
+      if (this.#isEnding || this.#isYielding) return;
+      const turn = mayYield ? this.#share.turnIfDue() : undefined;
+      if (turn !== undefined) return void this.#startAfter(turn);
+      const lane = this.#ready.shift() as Lane<K, V>;
+      const open = lane.waiting[0];
+      if (open !== undefined && this.#admits(open)) void this.#work(open, lane);
       else this.#continue(lane);
     }
   }
 
-  /** If the partition may not be read now, puts back this record and all waiting records of the partition. */
-  #admit(entry: Entry<K, V>): boolean {
-    const { gate, wakePoll } = this.#parts;
-    if (gate.admits(entry.record)) return true;
-    const removed = this.#remove(entry.work, (other) => other === entry || other.state === 'waiting');
-    gate.putBack(removed.map(({ record }) => record));
-    wakePoll();
+  async #startAfter(turn: Promise<void>): Promise<void> {
+    this.#isYielding = true;
+    await turn;
+    this.#isYielding = false;
+    this.#start(true);
+    this.#notify();
+  }
+
+  #admits(open: OpenRecords<K, V>): boolean {
+    if (open.stage !== 'closed' && this.#parts.gate.admits(open.state)) return true;
+    this.#removeClosed();
     return false;
   }
 
-  #remove(work: PartitionWork<K, V>, isRemoved: (entry: Entry<K, V>) => boolean): Entry<K, V>[] {
-    const removed = work.entries.filter((entry) => entry.state !== 'done' && isRemoved(entry));
-    for (const entry of removed) entry.state = 'dropped';
-    this.#openCount -= removed.length;
-    work.entries = work.entries.filter((entry) => entry.state !== 'dropped');
-    while (work.entries[0]?.state === 'done') work.entries.shift();
-    return removed;
+  /** Frees the places of the records that were put back or discarded. */
+  #removeClosed(): void {
+    this.#waitingCount = 0;
+    for (const lane of this.#lanes.values()) {
+      lane.waiting = lane.waiting.filter((open) => open.stage !== 'closed');
+      this.#waitingCount += lane.waiting.length;
+    }
+    this.#parts.wakePoll();
   }
 
   /** Called at the end of the lane's turn. A lane that has more records is queued again. */
   #continue(lane: Lane<K, V>): void {
-    lane.isRunning = false;
     if (lane.waiting.length > 0) this.#ready.push(lane);
     else this.#lanes.delete(lane.key);
   }
 
-  async #work(entry: Entry<K, V>): Promise<void> {
-    const { work, lane } = entry;
-    lane.isRunning = true;
-    entry.state = 'running';
-    work.running.set(entry, []);
-    this.#runningCount++;
+  async #work(open: OpenRecords<K, V>, lane: Lane<K, V>): Promise<void> {
+    const work = this.#partitions.get(open.state) as PartitionWork;
+    lane.waiting.shift();
+    this.#waitingCount--;
+    this.#running.add(open);
     try {
-      if (await this.#handle(entry)) this.#complete(entry);
+      // A handler may have returned only because its signal has aborted.
+      if ((await this.#handle(open, work)) && !work.lost.signal.aborted) open.finish();
     } catch (error) {
       // If the partition was revoked, the revocation is the reason why the handler failed.
       if (!work.lost.signal.aborted) this.#failure ??= { error };
     }
-    this.#runningCount--;
-    for (const resolve of work.running.get(entry) ?? []) resolve();
-    work.running.delete(entry);
+    this.#running.delete(open);
     this.#continue(lane);
     this.#start();
-    if (this.#runningCount === 0) this.#onIdle?.();
+    this.#notify();
     this.#parts.wakePoll();
   }
 
-  #complete(entry: Entry<K, V>): void {
-    if (entry.state === 'dropped') return;
-    entry.state = 'done';
-    this.#openCount--;
-    const { entries } = entry.work;
-    while (entries[0]?.state === 'done') entries.shift();
-  }
-
   /** Returns true when the record is processed, false when the run ended or the partition was steered first. */
-  async #handle(entry: Entry<K, V>): Promise<boolean> {
-    const { record, work } = entry;
+  async #handle(open: OpenRecords<K, V>, work: PartitionWork): Promise<boolean> {
+    let record = open.take('running');
+    const restore = this.#parts.preserve?.(record);
     const stopped = work.stopped.signal;
-    const attemptsMax = Math.max(1, this.#options.retry?.attempts ?? 1);
+    const { signal } = work.lost;
     for (let attempt = 1 + (this.#failedAttempts.get(record) ?? 0); ; attempt++) {
       try {
-        await this.#inContext(() =>
-          callingEntry.run(entry, this.#handler, record, { attempt, signal: work.lost.signal }),
-        );
+        await this.#inContext(() => callingRecord.run(open, this.#handler, record, { attempt, signal }));
         return true;
       } catch (error) {
-        if (work.lost.signal.aborted) return false;
-        if (attempt >= attemptsMax) {
-          if (this.#parts.deadLetter === undefined) throw error;
-          const ended = AbortSignal.any([work.stopped.signal, work.lost.signal, this.#stop.signal]);
-          if (await this.#writeDeadLetter(record, error, ended)) return true;
-          if (entry.state !== 'dropped') this.#admit(entry);
-          return false;
+        const isLast = attempt >= (this.#options.retry?.attempts ?? 1);
+        if (signal.aborted || restore === undefined || (isLast && !this.#parts.deadLetter)) throw error;
+        record = await restore();
+        if (isLast) {
+          if (await this.#writeDeadLetter(record, error, work)) return true;
+          return this.#putBack(open, await restore());
         }
         this.#cluster.logger.warn({ err: error, ...placeOf(record), attempt }, 'handler failed, retrying');
         const firstMs = this.#options.retry?.backoffMs;
@@ -384,16 +366,29 @@ export class RecordRunner<K, V> {
         const ended = AbortSignal.any([stopped, this.#stop.signal]);
         await sleep(this.#cluster.runtime.timers, pauseMs, ended).catch(() => undefined);
         this.#failedAttempts.set(record, attempt);
-        if (entry.state === 'dropped' || !this.#admit(entry) || this.#stop.signal.aborted) return false;
+        if (this.#stop.signal.aborted) return false;
+        if (!this.#admits(open)) return this.#putBack(open, record);
       }
     }
   }
 
-  /**
-   * Returns false if the run ended or the partition was revoked while the record was waiting for its dead letter topic.
-   * The record was then not written and will be read again.
-   */
-  async #writeDeadLetter(record: ConsumerRecord<K, V>, error: unknown, ended: AbortSignal): Promise<boolean> {
+  #putBack(open: OpenRecords<K, V>, restored: ConsumerRecord<K, V>): false {
+    if (open.stage === 'closed') return false;
+    open.reopen(restored);
+    open.state.putBack();
+    this.#removeClosed();
+    return false;
+  }
+
+  /** Returns false if the run ends or the partition is revoked first. The record will then be read again. */
+  async #writeDeadLetter(record: ConsumerRecord<K, V>, error: unknown, work: PartitionWork): Promise<boolean> {
+    if (this.#stop.signal.aborted || this.#parts.isClosed()) {
+      // The application may have closed what the handler needs, so the error says nothing about the record.
+      const message = 'handler failed during the shutdown; the record will be read again';
+      this.#cluster.logger.warn({ err: error, ...placeOf(record) }, message);
+      return false;
+    }
+    const ended = AbortSignal.any([work.stopped.signal, work.lost.signal, this.#stop.signal]);
     try {
       await this.#inContext(() => this.#parts.deadLetter?.(record, error, ended));
       return true;
@@ -403,18 +398,25 @@ export class RecordRunner<K, V> {
     }
   }
 
-  async #allHandlersEnded(): Promise<void> {
-    if (this.#runningCount === 0) return;
-    await new Promise<void>((resolve) => {
-      this.#onIdle = resolve;
-    });
+  async #until(isReached: () => boolean): Promise<void> {
+    while (!isReached()) await new Promise<void>((resolve) => this.#watchers.push(resolve));
+  }
+
+  #notify(): void {
+    if (this.#watchers.length > 0) for (const resolve of this.#watchers.splice(0)) resolve();
   }
 }
 
+/** Equal keys must have the same text. Different keys may share one, which only lowers the concurrency. */
 function keyText(key: unknown): string {
   if (key === null || key === undefined) return '';
   if (key instanceof Uint8Array) return `k${Buffer.from(key).toString('latin1')}`;
-  return typeof key === 'string' ? `k${key}` : `k${JSON.stringify(key)}`;
+  if (typeof key !== 'object') return `k${String(key)}`;
+  try {
+    return `k${JSON.stringify(key, (_, value: unknown) => (typeof value === 'bigint' ? String(value) : value))}`;
+  } catch {
+    return 'k';
+  }
 }
 
 export function placeOf({ topic, partition, offset }: { topic: string; partition: number; offset: bigint }): object {

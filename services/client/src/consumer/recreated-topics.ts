@@ -5,8 +5,7 @@ import type { PartitionState } from './partition-state.ts';
 
 interface Parts<K, V> {
   readonly begin: (state: PartitionState<K, V>, reason: string) => void;
-  readonly firstUnprocessed: (topic: string, partition: number) => { offset: bigint; leaderEpoch: number } | undefined;
-  readonly drop: (topic: string, partition: number) => void;
+  readonly drop: (state: PartitionState<K, V>) => void;
   readonly loadCommitted: () => void;
 }
 
@@ -29,19 +28,18 @@ export function followTopic<K, V>(cluster: Cluster, state: PartitionState<K, V>,
     } else if (state.hasPosition) state.seek(state.position);
     return;
   }
-  const open = parts.firstUnprocessed(topic, partition);
-  const resume = { offset: Number(open?.offset ?? state.position), epoch: open?.leaderEpoch ?? state.positionEpoch };
+  const resume = state.next;
   state.former = { topicId: formerId, delivered: state.position, resume: state.hasPosition ? resume : undefined };
-  parts.drop(topic, partition);
+  parts.drop(state);
   state.forgetProgress();
   if (former?.topicId === topicId && former.resume !== undefined) {
     // Topic ids are never reused, so one of the two responses came from a broker with stale metadata.
-    state.seek(former.resume.offset, former.resume.epoch);
+    state.seek(Number(former.resume.offset), former.resume.leaderEpoch);
     state.source = 'leader';
     return;
   }
   const message = `${topic} was deleted and created again`;
-  cluster.logger.warn({ topic, partition, offset: resume.offset }, `${message}; auto.offset.reset applies`);
+  cluster.logger.warn({ topic, partition, offset: Number(resume.offset) }, `${message}; auto.offset.reset applies`);
   parts.begin(state, message);
 }
 

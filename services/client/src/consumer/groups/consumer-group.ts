@@ -241,15 +241,20 @@ export class ConsumerGroup {
     if (failure !== undefined) throw failure;
   }
 
-  async close(timeoutMs: number): Promise<void> {
-    const deadlineMs = this.#cluster.nowMs() + timeoutMs;
+  /** Once `expired` has resolved, waits neither for the listener nor for the coordinator. */
+  async close(deadlineMs: number, expired: Promise<void>): Promise<void> {
+    const cluster = this.#cluster;
+    const left = this.isSubscribed
+      ? this.unsubscribe(Math.max(0, deadlineMs - cluster.nowMs()))
+      : this.#processed.beforeRevoke(this.#host.assignment(), deadlineMs);
     try {
-      if (this.#session !== undefined) await this.unsubscribe(timeoutMs);
-      else await this.#processed.beforeRevoke(this.#host.assignment(), deadlineMs);
-      await until(this.#cluster, this.#commits.settled(), deadlineMs);
+      await Promise.race([left.then(() => this.#commits.settled()), expired]);
     } finally {
-      this.#closing.abort(new IllegalStateError('the consumer is closed'));
-      await this.#link.close();
+      const closed = new IllegalStateError('the consumer is closed');
+      this.#closing.abort(closed);
+      this.#session?.membership.close(closed);
+      // Pending commits now fail at once, after which the listener is still called.
+      await Promise.all([Promise.race([this.#link.close(), expired]), until(cluster, left, cluster.nowMs() + 1)]);
     }
   }
 
@@ -287,7 +292,17 @@ export class ConsumerGroup {
   }
 
   async commit(offsets: readonly OffsetToCommit[], deadlineMs: number): Promise<void> {
-    await this.#commit(offsets, deadlineMs);
+    // The application may reuse its objects before the response arrives.
+    await this.#commit(
+      offsets.map(({ topic, partition, offset, leaderEpoch, metadata }) => ({
+        topic,
+        partition,
+        offset,
+        leaderEpoch,
+        metadata,
+      })),
+      deadlineMs,
+    );
     this.#skipped.onApplicationCommit();
   }
 

@@ -137,7 +137,9 @@ export class Handover {
     }
   }
 
-  async callListener(what: 'assigned' | 'revoked' | 'lost', partitions: readonly TopicPartition[]): Promise<void> {
+  async callListener(what: 'assigned' | 'revoked' | 'lost', changed: readonly TopicPartition[]): Promise<void> {
+    // The listener may change its argument.
+    const partitions = changed.map((partition) => ({ ...partition }));
     const listener = this.#parts.listener();
     try {
       await this.#parts.inListenerContext(() => {

@@ -1,6 +1,6 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { groupMethods, type groups } from '@naru/rpc';
-import { sleep } from '@naru/runtime';
+import { sleep, within } from '@naru/runtime';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { CoordinatorLink } from '../../cluster/coordinator-link.ts';
 import type { ConsumerConfig } from '../../config.ts';
@@ -77,16 +77,31 @@ export class OffsetCommits {
     }
     const context = { identity: this.#parts.identity(), holdings: offsets.map(this.#parts.holding), check };
     const sinceMs = this.#cluster.runtime.clock.wallMs();
-    this.#waitingCount++;
-    const done = this.#lastCommit.then(() => this.#commitUntil(request, context, deadlineMs));
+    const earlier = this.#lastCommit;
+    const turn = this.#waitingCount++ === 0 ? earlier : this.#waitFor(earlier, deadlineMs);
+    const done = turn.then(() => this.#commitUntil(request, context, deadlineMs));
     const onSettled = (error?: unknown): void => {
       this.#waitingCount--;
       if (!channels.commit.hasSubscribers) return;
       const { 'client.id': clientId, 'group.id': groupId } = this.#config;
       channels.commit.publish({ clientId, groupId, offsets, sinceMs, error });
     };
-    this.#lastCommit = done.then(() => onSettled(), onSettled);
+    this.#lastCommit = done.then(() => onSettled(), onSettled).then(() => earlier);
     return done;
+  }
+
+  /** An earlier commit can have a later deadline. */
+  async #waitFor(earlier: Promise<void>, deadlineMs: number): Promise<void> {
+    const leftMs = Math.max(0, deadlineMs - this.#cluster.nowMs());
+    if (
+      await within(
+        this.#cluster,
+        leftMs,
+        earlier.then(() => true),
+      )
+    )
+      return;
+    throw new TimeoutError('the offsets were not committed in time: an earlier commit is still pending');
   }
 
   get isIdle(): boolean {

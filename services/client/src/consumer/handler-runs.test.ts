@@ -1,0 +1,90 @@
+// Row 117: `run` with unusual keys, wrong options and handlers that change their records.
+import { expect, test } from 'vitest';
+import { ConfigError } from '../errors.ts';
+import { serdes } from '../index.ts';
+import { ScriptedReading } from '../testing/scripted-reading.ts';
+
+const { play } = ScriptedReading;
+
+const keys: Record<string, (id: bigint) => unknown> = {
+  bigint: (id) => id,
+  'an object with a bigint': (id) => ({ id }),
+  'a cycle': (id) => Object.assign([id], { toJSON: () => globalThis }),
+  'a symbol': (id) => Symbol.for(String(id)),
+  'a failing toJSON': () => ({ toJSON: () => expect.unreachable() }),
+};
+
+test.each(Object.entries(keys))('keys are ordered: %s', (_, keyOf) =>
+  play(async (scene) => {
+    const consumer = scene.consumer({ key: { deserialize: (bytes) => keyOf(bytes.readBigInt64BE()) } });
+    const seen: number[] = [];
+    await consumer.run({ concurrency: 8, orderBy: 'key' }, async ({ offset }) => {
+      await scene.sleep(100 - 4 * Number(offset));
+      if (seen.push(Number(offset)) === 20) void consumer.close();
+    });
+    await consumer.close();
+    expect([seen.filter((offset) => offset % 5 === 1), scene.committed]).toEqual([[1, 6, 11, 16], 20]);
+  }),
+);
+
+test.each([undefined, serdes.json(), serdes.bytes()])(
+  'retries and dead letters get the original record (%#)',
+  (value) =>
+    play(async (scene) => {
+      const consumer = scene.consumer<Buffer, unknown>({ value });
+      const seen: string[] = [];
+      // This loop leaves records in the buffer that were deserialized before the run.
+      for await (const _ of consumer) break;
+      await consumer.run({ retry: { attempts: 3 }, deadLetter: 'out' }, (record, { attempt }) => {
+        if (record.offset > 1n) return void consumer.close();
+        seen.push(JSON.stringify(record));
+        Object.assign(record.value as object, { 0: 0, n: 9 });
+        record.headers[0]?.[1]?.fill(0);
+        Object.assign(record, { key: {}, offset: 50n, headers: null });
+        if (attempt === 2) Object.freeze(record);
+        throw new Error('failed');
+      });
+      expect(seen).toEqual(Array(3).fill(seen[0]));
+      expect(scene.cluster.log('out', 0).records).toMatchObject([{ key: '\x01'.repeat(8), value: '{"n":1}' }]);
+    }),
+);
+
+test.each([
+  [{ deadLetter: null }, 0],
+  [{ deadLetter: false }, 1],
+  [{ concurrency: '4', retry: { attempts: '2' } }, 0],
+  [{ concurrency: 0, orderBy: 'keys', retry: 3, retries: 3 }, 4],
+])('with %o, run stops at the failed record after %i warnings', (options, count) =>
+  play(async (scene) => {
+    const run = scene.consumer().run(options as never, ({ offset }) => offset === 3n && expect.unreachable('failed'));
+    await expect(run).rejects.toThrow('failed');
+    expect([scene.committed, scene.warnings.filter((text) => text.includes('ignores')).length]).toEqual([3, count]);
+  }),
+);
+
+test('options that would hang or discard records are rejected', () =>
+  play(async (scene) => {
+    for (const options of [{ concurrency: Number.NaN }, { retry: { attempts: Number.NaN } }])
+      await expect(scene.consumer().run(options, () => {})).rejects.toThrow(ConfigError);
+    expect(() => scene.consumer({ onDeserializationError: 'throw' as never })).toThrow(ConfigError);
+  }));
+
+test.each([
+  ["async 'fail'", async () => 'fail', 3, 0],
+  ['a rejection', () => Promise.reject(new Error('failed')), 3, 0],
+  ['null', null, 3, 0],
+  ["async 'raw'", async () => 'raw', 20, 0],
+  ["async 'skip'", async () => 'skip', 20, 1],
+  ['no result', () => {}, 20, 1],
+  ["'ignore'", 'ignore', 20, 1],
+])('onDeserializationError: %s', (_, onError, committed, skipped) =>
+  play(async (scene) => {
+    const deserialize = (bytes: Buffer) => String(bytes) === '{"n":3}' && expect.unreachable();
+    const consumer = scene.consumer({ value: { deserialize }, onDeserializationError: onError as never });
+    const stop = new AbortController();
+    const run = consumer.run({ signal: stop.signal }, ({ offset }) => offset === 19n && stop.abort());
+    await (committed === 20 ? run : expect(run).rejects.toThrow('offset 3'));
+    const logged = scene.warnings.filter((text) => text.startsWith('skipped')).length;
+    expect([scene.committed, consumer.counters.skippedRecords, logged]).toEqual([committed, skipped, skipped]);
+  }),
+);

@@ -1,0 +1,131 @@
+// Row 117: what a loop commits when it is left, restarted or given careless code.
+import { describe, expect, test } from 'vitest';
+import { ConfigError } from '../errors.ts';
+import { ScriptedReading } from '../testing/scripted-reading.ts';
+import type { Consumer } from './consumer.ts';
+import type { LoopOptions } from './consumer-options.ts';
+import type { ConsumerRecord } from './consumer-record.ts';
+
+const { play } = ScriptedReading;
+const place = { topic: 't', partition: 0 };
+const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i);
+
+const loops = {
+  records: async (consumer: Consumer, options: LoopOptions, handle: (record: ConsumerRecord) => unknown) => {
+    for await (const record of consumer.records(options)) await handle(record);
+  },
+  batches: async (consumer: Consumer, options: LoopOptions, handle: (record: ConsumerRecord) => unknown) => {
+    for await (const { records } of consumer.batches({ ...options, maxRecords: 5 }))
+      for (const record of records) await handle(record);
+  },
+};
+
+describe.each([
+  ['records', 7, 8],
+  ['batches', 5, 10],
+] as const)('a loop over %s that changes a record and fails', (kind, first, next) => {
+  const fail = (consumer: Consumer, options: LoopOptions) =>
+    expect(
+      loops[kind](consumer, options, (record) => {
+        if (record.offset !== 7n) return;
+        record.value?.fill(0);
+        throw Object.assign(record, { topic: 'out', offset: 99n }) && new Error('failed');
+      }),
+    ).rejects.toThrow('failed');
+  const rest = async (scene: ScriptedReading, consumer: Consumer, options: LoopOptions) => {
+    const seen: number[] = [];
+    void scene.sleep(11_000).then(() => consumer.close());
+    await loops[kind](consumer, options, ({ value }) => seen.push(JSON.parse(String(value)).n));
+    return seen;
+  };
+  const repeat = { repeatUnfinished: true };
+
+  test('does not commit it at close', () =>
+    play(async (scene) => {
+      await fail(scene.consumer(), {});
+      await scene.client.close();
+      expect(scene.committed).toBe(first);
+    }));
+
+  test('continues behind it, with one warning', () =>
+    play(async (scene) => {
+      const consumer = scene.consumer();
+      await fail(consumer, {});
+      expect(await rest(scene, consumer, {})).toEqual(range(next, 20));
+      expect(scene.warnings).toEqual([expect.stringContaining('repeatUnfinished')]);
+    }));
+
+  test.each([
+    [{}, repeat, {}],
+    [{}, {}, repeat],
+    [{ enableAutoCommit: false }, repeat, repeat],
+    [{ groupId: '' }, repeat, repeat],
+  ])('repeats it unchanged: %o, %o, then %o', (settings, left, restarted) =>
+    play(async (scene) => {
+      const consumer = scene.consumer(settings);
+      await fail(consumer, left);
+      expect([await rest(scene, consumer, restarted), scene.warnings]).toEqual([range(first, 20), []]);
+    }),
+  );
+
+  test.each(['the consumer', 'a transaction'])('does not repeat what %s has committed', (by) =>
+    play(async (scene) => {
+      const consumer = scene.consumer({ enableAutoCommit: false });
+      await fail(consumer, repeat);
+      if (by === 'the consumer') await consumer.commitSync([{ ...place, offset: 8 }]);
+      else scene.groups.offsets.set('t/0', { ...place, offset: 8, leaderEpoch: -1, metadata: '' });
+      expect(await rest(scene, consumer, repeat)).toEqual(range(8, 20));
+    }),
+  );
+
+  test('repeats it in a replay of committed records', () =>
+    play(async (scene) => {
+      const consumer = scene.consumer({ enableAutoCommit: false });
+      await consumer.poll(5_000);
+      await consumer.commitSync([{ ...place, offset: 8 }]);
+      consumer.seek(place, 0);
+      await fail(consumer, repeat);
+      expect(await rest(scene, consumer, repeat)).toEqual(range(first, 20));
+    }));
+});
+
+test('a request for the next record that outlives its loop takes no record', () =>
+  play(async (scene) => {
+    const consumer = scene.consumer();
+    const records = consumer.records();
+    const pending = records.next();
+    await records.return?.();
+    expect((await consumer.poll(5_000)).length).toBe(20);
+    expect((await pending).done).toBe(true);
+  }));
+
+test('the records of a poll that has failed at its end are returned by the next poll', () =>
+  play(async (scene) => {
+    const consumer = scene.consumer();
+    const decodeLimits = { batchBytes: 1e6, pollBytes: 1e6, onDecompressed: () => expect.unreachable('failed') };
+    await expect(consumer.poll(5_000, { decodeLimits })).rejects.toThrow('failed');
+    expect((await consumer.poll(5_000)).length).toBe(20);
+  }));
+
+test('a commit takes its offsets at the call, and an error of its callback is logged', () =>
+  play(async (scene) => {
+    const consumer = scene.consumer();
+    await consumer.poll(5_000);
+    const offset = { ...place, offset: 3 };
+    consumer.commitAsync([offset], () => expect.unreachable());
+    offset.offset = 15;
+    await scene.sleep(100);
+    await consumer.close();
+    expect([scene.committed, scene.warnings]).toEqual([3, ['the callback of commitAsync failed']]);
+  }));
+
+test('a position that was only looked up is not committed', () =>
+  play(async (scene) => {
+    const consumer = scene.client.consumer({ groupId: 'g' });
+    consumer.assign([place]);
+    consumer.seekToEnd();
+    expect(await consumer.position(place)).toBe(20n);
+    expect(() => consumer.batches({ maxRecords: 0 })).toThrow(ConfigError);
+    await consumer.close();
+    expect(scene.committed).toBeUndefined();
+  }));

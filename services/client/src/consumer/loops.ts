@@ -1,0 +1,146 @@
+import type { AssignedPartitions } from './assigned-partitions.ts';
+import type { BatchesOptions, LoopOptions } from './consumer-options.ts';
+import type { ConsumerRecord, PolledBatch } from './consumer-record.ts';
+import type { DeliveryGate } from './delivery-gate.ts';
+import type { OffsetToCommit } from './groups/committed-offset.ts';
+import type { HeldRecords, Loop } from './held-records.ts';
+import type { LoopProgress } from './loop-progress.ts';
+import type { PartitionState } from './partition-state.ts';
+import { iterationPollMs, type PollLoop } from './poll-loop.ts';
+
+export interface LoopParts<K, V> {
+  readonly polling: PollLoop<K, V>;
+  readonly gate: DeliveryGate<K, V>;
+  readonly partitions: AssignedPartitions<K, V>;
+  readonly held: HeldRecords<K, V>;
+  readonly progress: LoopProgress;
+  /** Closing the consumer is the normal end of a loop. */
+  readonly isClosed: () => boolean;
+  readonly max: number;
+}
+
+type Commit = (offsets: readonly OffsetToCommit[]) => Promise<void>;
+
+/** The loop over single records. It is not an async generator, which would cost two more promises per record. */
+export class RecordIterator<K, V> implements AsyncIterableIterator<ConsumerRecord<K, V>> {
+  readonly #parts: LoopParts<K, V>;
+  readonly #loop: Loop;
+  readonly #signal: AbortSignal | undefined;
+  #hasBegun = false;
+  #isLeft = false;
+  #pending: Promise<IteratorResult<ConsumerRecord<K, V>>> | undefined;
+
+  constructor(parts: LoopParts<K, V>, { signal, repeatUnfinished }: LoopOptions) {
+    this.#parts = parts;
+    this.#loop = { repeatUnfinished, isByRecord: true };
+    this.#signal = signal;
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  next(): Promise<IteratorResult<ConsumerRecord<K, V>>> {
+    const { progress, held, polling } = this.#parts;
+    progress.finish();
+    if (this.#isEnded) return Promise.resolve({ done: true, value: undefined });
+    this.#hasBegun ||= held.beginRead(this.#loop);
+    // Requesting the next record means that this one is processed.
+    if (this.#hasBegun) held.open[0]?.finish();
+    if (this.#signal?.aborted) return Promise.reject(this.#signal.reason);
+    const pause = this.#hasBegun ? polling.beforeRecord() : undefined;
+    const value = pause === undefined ? this.#take() : undefined;
+    if (value !== undefined) return Promise.resolve({ done: false, value });
+    this.#pending = this.#wait(pause);
+    return this.#pending;
+  }
+
+  /** A call of `next` that is still waiting ends without a record, because nobody would process that record. */
+  async return(): Promise<IteratorResult<ConsumerRecord<K, V>>> {
+    this.#isLeft = true;
+    this.#parts.progress.finish();
+    this.#parts.polling.wake();
+    await this.#pending?.catch(() => {});
+    return { done: true, value: undefined };
+  }
+
+  get #isEnded(): boolean {
+    const { held, isClosed } = this.#parts;
+    return this.#isLeft || isClosed() || (this.#hasBegun && held.loop !== this.#loop);
+  }
+
+  #take(): ConsumerRecord<K, V> | undefined {
+    const { gate, progress, held } = this.#parts;
+    for (let open = held.open[0]; open !== undefined && this.#hasBegun; open = held.open[0]) {
+      if (open.waiting !== undefined && gate.admits(open.state)) {
+        progress.isWorking = true;
+        return open.take('returned');
+      }
+      held.open.shift()?.finish();
+    }
+    return undefined;
+  }
+
+  async #wait(pause: Promise<void> | undefined): Promise<IteratorResult<ConsumerRecord<K, V>>> {
+    const { polling, held, max, isClosed } = this.#parts;
+    const isEnough = (): boolean => this.#isLeft;
+    const request = { timeoutMs: iterationPollMs, max, signal: this.#signal, isEnough, isSliced: true };
+    try {
+      if (pause !== undefined) await pause;
+      for (let isContinued = pause !== undefined; !this.#isEnded; isContinued = true) {
+        request.signal?.throwIfAborted();
+        const value = this.#take();
+        if (value !== undefined) return { done: false, value };
+        await polling.poll({ ...request, isContinued }, held.open);
+      }
+    } catch (error) {
+      if (!isClosed()) throw error;
+    }
+    return { done: true, value: undefined };
+  }
+}
+
+/** The loop over batches. */
+export async function* batchesOf<K, V>(
+  { polling, gate, partitions, held, progress, isClosed, max }: LoopParts<K, V>,
+  { signal, includeEmpty, repeatUnfinished }: BatchesOptions,
+  commit: Commit,
+): AsyncGenerator<PolledBatch<K, V>, void, undefined> {
+  const loop = { repeatUnfinished, isByRecord: false };
+  const skipping = (): PartitionState<K, V> | undefined =>
+    includeEmpty ? gate.skipping(partitions.values())[0] : undefined;
+  const isEnough = (): boolean => skipping() !== undefined;
+  const request = { timeoutMs: iterationPollMs, max, signal, partitionsMax: 1, isEnough };
+  for (let isContinued = false; !isClosed(); ) {
+    held.beginRead(loop);
+    const [open] = await polling.poll({ ...request, isContinued }, held.open).catch((error: unknown) => {
+      if (!isClosed()) throw error;
+      return [];
+    });
+    const state = open?.state ?? skipping();
+    isContinued = true;
+    if (state === undefined || open?.stage === 'closed' || !gate.admits(state)) continue;
+    isContinued = false;
+    if (includeEmpty) state.onTaken(state.position);
+    progress.isWorking = true;
+    try {
+      yield batchOf(state, open?.takeAll() ?? [], commit);
+    } finally {
+      progress.finish();
+    }
+  }
+}
+
+function batchOf<K, V>(
+  state: PartitionState<K, V>,
+  records: ConsumerRecord<K, V>[],
+  commit: Commit,
+): PolledBatch<K, V> {
+  const { topic, partition, next, former } = state;
+  const nextOffset = (): ReturnType<PolledBatch['nextOffset']> => {
+    const isRewound = state.isAssigned && state.former === former && state.hasPosition && state.position < next.offset;
+    return { topic, partition, ...(isRewound ? state.next : next) };
+  };
+  const highWatermark = BigInt(state.highWatermark);
+  return { topic, partition, records, highWatermark, nextOffset, commit: () => commit([nextOffset()]) };
+}
