@@ -1,9 +1,11 @@
 // The only place that converts error codes and gRPC statuses from the wire to errors of the SDK.
+
 import { type KafkaErrorInfo, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
 import { RpcError } from '@naru/rpc';
 import { isNetworkFailure } from './cluster/network-failure.ts';
 import { identifyClientErrors } from './error-identity.ts';
 import * as errors from './errors.ts';
+import { messageOf } from './thrown.ts';
 
 // A module cannot list its own exports, and every bundle of the SDK contains this one.
 identifyClientErrors(errors);
@@ -107,7 +109,7 @@ const tooLarge = /^a message of \d+ bytes; the limit is/;
 export function errorFromRpc(cause: unknown, context: errors.ErrorOptions = {}): errors.KafkaError {
   if (cause instanceof errors.KafkaError) return cause;
   const options = { ...context, cause };
-  const message = describe(cause instanceof Error ? cause.message : String(cause), context);
+  const message = describe(messageOf(cause), context);
   if (isNetworkFailure(cause)) return new errors.DisconnectError(message, options);
   if (cause instanceof RpcError) {
     if (cause.code === 'deadline-exceeded') return new errors.TimeoutError(message, options);

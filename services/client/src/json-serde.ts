@@ -1,5 +1,6 @@
 import { ConfigError } from './errors.ts';
 import { type Conversion, checkRestored, exactText, exactValue } from './json-exact.ts';
+import { withOwnBytes } from './serialization/own-bytes.ts';
 import type { Serde } from './serialization/serde.ts';
 import { type StandardSchema, validated } from './serialization/standard-schema.ts';
 
@@ -27,7 +28,7 @@ export function json<T = unknown>(schema?: StandardSchema<T> | JsonOptions, opti
   const { bigints = [], exact = true } = checkedOptions((isSchema(schema) ? options : (schema ?? options)) ?? {});
   const valid = (value: unknown): T => (own === undefined ? (value as T) : validated(own, value));
   const parse = (text: string): T => valid(exact ? exactValue(text, bigints) : JSON.parse(text));
-  return {
+  return withOwnBytes<Serde<T>>({
     serialize: (value, context) => {
       // Streams sets `isReadBack` for stores and repartition topics, where a `Date` must not return as a string.
       const isReadBack = Object(context).isReadBack === true;
@@ -41,7 +42,7 @@ export function json<T = unknown>(schema?: StandardSchema<T> | JsonOptions, opti
       return Buffer.from(text);
     },
     deserialize: (read) => parse(read.toString()),
-  };
+  });
 }
 
 function isSchema<T>(given: StandardSchema<T> | JsonOptions | undefined): given is StandardSchema<T> {

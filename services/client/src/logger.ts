@@ -1,4 +1,5 @@
 import { KafkaError } from './errors.ts';
+import { textOf } from './thrown.ts';
 
 /** Receives the SDK's log messages. Loggers of pino and `@naru/observability` can be passed directly. */
 export interface ClientLogger {
@@ -57,6 +58,6 @@ function nameOf(error: unknown): string {
 }
 
 function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
+  if (!(error instanceof Error)) return textOf(error);
   return error instanceof KafkaError ? error.message : `${error.name}: ${error.message}`;
 }

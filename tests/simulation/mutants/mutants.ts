@@ -11,6 +11,7 @@ import { identityMutants } from './identity-mutants.ts';
 import { journalMutants } from './journal-mutants.ts';
 import { lostFileMutants } from './lost-file-mutants.ts';
 import type { Mutant } from './mutant.ts';
+import { producerMutants } from './producer-mutants.ts';
 import { readMutants } from './read-mutants.ts';
 import { requestMutants } from './request-mutants.ts';
 import { resourceMutants } from './resource-mutants.ts';
@@ -422,6 +423,7 @@ export const mutants: readonly Mutant[] = [
   ...shareMutants,
   ...scheduleMutants,
   ...consumerMutants,
+  ...producerMutants,
   ...workerMutants,
   ...addressMutants,
   ...backupMutants,

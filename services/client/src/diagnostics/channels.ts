@@ -22,6 +22,8 @@ export interface SendMessage {
    * array.
    */
   readonly headers: HeaderEntry[];
+  /** Present if the record was passed to `schedule`. It joins no batch, so no `AppendMessage` follows. */
+  readonly isScheduled?: true;
 }
 
 /** The record was added to a batch, possibly long after `send` was called. */

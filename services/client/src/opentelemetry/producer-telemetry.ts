@@ -47,12 +47,12 @@ export class ProducerTelemetry {
     this.#clock = clock;
   }
 
-  onSend({ headers }: SendMessage): void {
+  onSend({ headers, isScheduled }: SendMessage): void {
     const active = context.active();
     let place: Buffer | undefined;
     if (!hasTrace(headers)) {
       inject(active, headers);
-      if (!hasTrace(headers)) {
+      if (!hasTrace(headers) && !isScheduled) {
         place = Buffer.alloc(traceParentBytes);
         headers.push([traceParent, place]);
       }

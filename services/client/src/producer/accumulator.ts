@@ -1,4 +1,4 @@
-import type { Compression } from '@naru/record';
+import type { Compression, HeaderEntry } from '@naru/record';
 import { assert } from '@naru/runtime';
 import type { InContext } from '../async-context.ts';
 import type { KafkaError } from '../errors.ts';
@@ -6,22 +6,25 @@ import { partitionKey } from '../topic-partition.ts';
 import { Flights } from './flights.ts';
 import { PartitionSequence } from './partition-sequence.ts';
 import { ProducerBatch } from './producer-batch.ts';
-import type { EncodedRecord } from './record-encoder.ts';
-import type { SendCallback } from './send-callback.ts';
+import type { Notify, SendCallback } from './send-callback.ts';
 
 /** The least memory that a batch reserves. It limits the number of batches, each of which has objects of its own. */
 const firstBytesMin = 1_024;
 
-/** A serialized record that is to be added to a batch. */
-export interface OutgoingRecord extends EncodedRecord {
+/** A serialized record that is to be added to a batch. Its bytes may be the application's, so it must not be kept. */
+export interface OutgoingRecord {
   readonly topic: string;
   /** -1 if the partitioner chooses the partition. */
   readonly partition: number;
+  key: Uint8Array | null;
+  value: Uint8Array | null;
+  readonly headers: readonly HeaderEntry[];
+  /** The headers without those that subscribers have added. The same array if there is no subscriber. */
+  readonly ownHeaders: readonly HeaderEntry[];
   readonly timestampMs: number;
   /** The largest size that the record can have in a batch. */
   readonly bytesMax: number;
-  /** Undefined when the application has cancelled the send. */
-  callback: SendCallback | undefined;
+  readonly callback: SendCallback | undefined;
 }
 
 export interface AccumulatorSettings {
@@ -40,6 +43,7 @@ export interface AccumulatorSettings {
   /** For diagnostics channels. */
   readonly clientId: string;
   readonly inContext: InContext;
+  readonly notify: Notify;
 }
 
 /** Events for the sender. They are called often, so their handlers must only schedule work. */
@@ -184,7 +188,7 @@ export class Accumulator {
 
   #openBatch(queue: PartitionQueue, recordBytes: number): ProducerBatch | undefined {
     const { batchBytes, bufferBytes, lingerMs, deliveryTimeoutMs } = this.#settings;
-    const { compression, compressionLevel, isTransactional, clientId, inContext } = this.#settings;
+    const { compression, compressionLevel, isTransactional, clientId, inContext, notify } = this.#settings;
     const largest = Math.max(batchBytes, recordBytes + 64);
     // The successor of a full batch will probably fill up too, and would be copied whenever its buffer grows.
     const expectedBytes =
@@ -202,6 +206,7 @@ export class Accumulator {
       partition: queue.partition,
       clientId,
       inContext,
+      notify,
       compression,
       compressionLevel,
       isTransactional,

@@ -33,6 +33,15 @@ export class IgnoredOptions {
     return undefined;
   }
 
+  usableSignal(signal: AbortSignal | undefined): AbortSignal | undefined {
+    if (signal === undefined || signal === null) return undefined;
+    if (typeof signal.addEventListener === 'function' || signal.aborted) return signal;
+    if (this.#warned.has('signal')) return undefined;
+    this.#warned.add('signal');
+    this.#logger.warn({}, "send ignores a 'signal' that is not an AbortSignal; pass the signal of an AbortController");
+    return undefined;
+  }
+
   /** Other additional fields are harmless and common, as in `{ ...consumed, topic }`. */
   checkRecord(record: object): void {
     // Reading a few fixed names costs far less than listing the fields of every record.

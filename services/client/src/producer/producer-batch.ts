@@ -12,7 +12,7 @@ import { type BatchEndMessage, channels, type DiagnosedBatch } from '../diagnost
 import type { KafkaError } from '../errors.ts';
 import { type Numbering, numberedFrom } from './partition-sequence.ts';
 import { RecordMetadata } from './record-metadata.ts';
-import type { SendCallback } from './send-callback.ts';
+import type { Notify, SendCallback } from './send-callback.ts';
 
 /** Extra capacity that the builder needs: the longest varint. */
 const builderSlackBytes = 8;
@@ -25,6 +25,7 @@ export interface BatchSettings {
   readonly clientId: string;
   /** Callbacks would otherwise see the context of the send that opened the connection. */
   readonly inContext: InContext;
+  readonly notify: Notify;
   readonly compression: Compression;
   readonly compressionLevel: number | undefined;
   readonly isTransactional: boolean;
@@ -168,14 +169,14 @@ export class ProducerBatch {
     this.isSettled = true;
     if (channels.batchEnd.hasSubscribers)
       this.#announceEnd({ outcome: 'acknowledged', baseOffset: BigInt(baseOffset) });
-    const { topic, partition } = this.settings;
+    const { topic, partition, notify } = this.settings;
     const callbacks = this.#callbacks;
     const timestamps = this.#timestamps;
     this.settings.inContext(() => {
       for (let i = 0; i < callbacks.length; i++) {
         const offset = BigInt(baseOffset < 0 ? -1 : baseOffset + i);
         const timestamp = logAppendTimeMs < 0 ? (timestamps[i] as number) : logAppendTimeMs;
-        callbacks[i]?.(null, new RecordMetadata(topic, partition, offset, timestamp));
+        notify(callbacks[i], null, new RecordMetadata(topic, partition, offset, timestamp));
       }
     });
     this.#forget();
@@ -186,7 +187,7 @@ export class ProducerBatch {
     this.isSettled = true;
     if (channels.batchEnd.hasSubscribers) this.#announceEnd({ outcome: 'failed', error });
     this.settings.inContext(() => {
-      for (const callback of this.#callbacks) callback?.(error, undefined);
+      for (const callback of this.#callbacks) this.settings.notify(callback, error);
     });
     this.#forget();
   }

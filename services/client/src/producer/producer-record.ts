@@ -2,11 +2,12 @@
 export type HeaderValue = Uint8Array | string | null;
 
 /**
- * Record headers. In a list of pairs, names may repeat and the order is preserved. In an object, a name may map to a
- * list of values.
+ * Record headers. In a list of pairs, names may repeat and the order is preserved. In an object or a `Map`, a name
+ * may map to a list of values. Any other iterable of pairs, such as `Headers`, is read like a `Map`.
  */
 export type HeadersInput =
   | readonly (readonly [name: string, value: HeaderValue])[]
+  | Iterable<readonly [name: string, value: HeaderValue | readonly HeaderValue[]]>
   | Readonly<Record<string, HeaderValue | readonly HeaderValue[]>>;
 
 /** A record to send. Without serializers, text is written as UTF-8. */

@@ -1,4 +1,3 @@
-import { within } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
 import { captureContext } from '../async-context.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -17,8 +16,8 @@ import { RecordAdmission } from './record-admission.ts';
 import { RecordScheduler } from './record-scheduler.ts';
 import { recordStream } from './record-stream.ts';
 import type { SenderCounters } from './response-handler.ts';
-import type { SendCallback } from './send-callback.ts';
-import { sendMany } from './send-many.ts';
+import { notifier, type SendCallback } from './send-callback.ts';
+import { type ListSender, sendMany } from './send-many.ts';
 import { SendQueues } from './send-queues.ts';
 import { Sender } from './sender.ts';
 import { TopicRouter } from './topic-router.ts';
@@ -57,13 +56,16 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   readonly #scheduler: RecordScheduler<K, V>;
   /** Undefined without a `transactional.id`. */
   readonly #transactions: Transactions | undefined;
+  /** Aborts when the time limit of a `close` has passed. */
+  readonly #closeLimit = new AbortController();
   #closed: Promise<void> | undefined;
 
   /** @internal Created by `Client.producer`. */
   constructor(cluster: Cluster, config: ProducerConfig, parts: ProducerParts<K, V>) {
     this.#cluster = cluster;
     this.#config = config;
-    const { runtime } = cluster;
+    const nowMs = (): number => cluster.nowMs();
+    const notify = notifier(cluster.logger, nowMs);
     // With acks=0, no response would report that a batch is too large for its topic.
     const mayGrow = !parts.hasBatchSize && config.acks !== '0';
     const grownBytesMax = mayGrow ? Math.min(grownBatchBytesMax, config['max.request.size']) : 0;
@@ -81,19 +83,20 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
         isTransactional: config['transactional.id'] !== '',
         clientId: config['client.id'],
         inContext: captureContext(),
+        notify,
       },
       {
         onReady: () => this.#sender.wake(),
         onReadyAt: (atMs) => this.#sender.wakeAt(atMs),
         onReleased: () => this.#queues.admitWaiting(),
       },
-      () => runtime.clock.monotonicMs(),
+      nowMs,
     );
     if (config['transactional.id'] !== '') {
       this.#transactions = new Transactions(cluster, config, {
         flush: () => this.flush(),
         abandon: (error) => {
-          this.#queues.failWaiting(() => error);
+          this.#queues.failWaiting(error);
           this.#sender.abandon(error);
         },
       });
@@ -113,17 +116,9 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
       () => this.#queues.onProgress(),
     );
     this.#router = new TopicRouter(cluster, this.#accumulator, config, parts.partitioner);
-    const sender = this.#sender;
-    const queues = new SendQueues({ cluster, config, accumulator: this.#accumulator, router: this.#router, sender });
-    this.#queues = queues;
-    this.#admission = new RecordAdmission({
-      ...parts,
-      cluster,
-      config,
-      queues,
-      sender,
-      transactions: this.#transactions,
-    });
+    const shared = { cluster, config, notify, sender: this.#sender, transactions: this.#transactions };
+    this.#queues = new SendQueues({ ...shared, accumulator: this.#accumulator, router: this.#router });
+    this.#admission = new RecordAdmission({ ...parts, ...shared, queues: this.#queues });
     this.#scheduler = new RecordScheduler(cluster, config, this.#admission, this.#router);
   }
 
@@ -145,26 +140,22 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   }
 
   /**
-   * Sends all records and resolves with their metadata in the same order. An async iterable is read only as fast as
-   * buffer memory becomes available. If any record fails, the call waits for all other records and then throws a
-   * `SendManyError` that lists both successes and failures.
+   * Sends all records and resolves with their metadata in the same order. An array or a `Set` is taken during the call,
+   * like a series of `send` calls. Any other iterable is read only as fast as buffer memory becomes available. If any
+   * record fails, the call waits for all other records and then throws a `SendManyError` that lists both successes and
+   * failures.
    */
   sendMany(records: Iterable<ProducerRecord<K, V>> | AsyncIterable<ProducerRecord<K, V>>): Promise<RecordMetadata[]> {
-    return this.#sendMany(records);
+    return sendMany(this.#listSender(), records);
   }
 
-  #sendMany(
-    records: Iterable<ProducerRecord<K, V>> | AsyncIterable<ProducerRecord<K, V>>,
-    transaction?: OpenTransaction,
-  ): Promise<RecordMetadata[]> {
-    const sender = {
-      send: (record: ProducerRecord<K, V>, callback: SendCallback) =>
-        this.#admission.offer(record, callback, transaction),
-      ready: (topic: string) => this.ready(topic),
-      isTopicKnown: (topic: string) => this.#queues.isTopicKnown(topic),
-      partitionsFor: (topic: string) => this.partitionsFor(topic),
+  #listSender(transaction?: OpenTransaction): ListSender<K, V> {
+    return {
+      runtime: this.#cluster.runtime,
+      send: (record, callback, list) => this.#admission.offer(record, callback, transaction, list),
+      ready: (topic) => this.ready(topic),
+      isTopicKnown: (topic) => this.#queues.isTopicKnown(topic),
     };
-    return sendMany(sender, records);
   }
 
   /**
@@ -185,7 +176,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
    * stream into the errored state. Closing the stream flushes the producer.
    */
   stream(): WritableStream<ProducerRecord<K, V>> {
-    return recordStream(this);
+    return recordStream(this.#listSender(), () => this.flush());
   }
 
   /** Resolves when no send is waiting for buffer memory, or for metadata of `topic` (default: of any topic). */
@@ -224,7 +215,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
       timeoutMs: this.#config['transaction.timeout.ms'],
       offer: (record, callback) => this.#admission.offer(record, callback, open),
       send: (record, options) => this.#admission.send(record, options, open),
-      sendMany: (records) => open.include(this.#sendMany(records, open)),
+      sendMany: (records) => open.include(sendMany(this.#listSender(open), records)),
       sendOffsets: (offsets, group) => this.#sendOffsets('sendOffsets', offsets, group, open),
       commit: () => transactions.commit(open),
       abort: () => transactions.abort(open),
@@ -314,12 +305,15 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   /**
    * Sends all buffered records, then closes the producer. Waits for a running `transaction` function, and aborts a
    * transaction that was begun in any other way. Records that are still pending after `timeoutMs` fail, and
-   * `error.outcome` indicates whether they may have been written.
+   * `error.outcome` indicates whether they may have been written. A later call can shorten that time.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkOptions('close', options);
-    this.#closed ??= this.#close(options.timeoutMs);
-    return this.#closed;
+    const { timeoutMs } = options;
+    const { timers } = this.#cluster.runtime;
+    const timer = timeoutMs === undefined ? undefined : timers.after(timeoutMs, () => this.#closeLimit.abort());
+    this.#closed ??= this.#close(timeoutMs);
+    await this.#closed.finally(() => timer?.cancel());
   }
 
   /** Same as `close()`. */
@@ -328,16 +322,19 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   }
 
   async #close(timeoutMs: number | undefined): Promise<void> {
+    const { signal } = this.#closeLimit;
     // The brokers abort a transaction that lasts longer.
-    await this.#transactions?.close(timeoutMs ?? this.#config['transaction.timeout.ms']);
+    await this.#transactions?.close(timeoutMs ?? this.#config['transaction.timeout.ms'], signal);
     this.#admission.isClosing = true;
     const flushed = this.flush().then(() => this.#sender.finish());
-    await (timeoutMs === undefined ? flushed : within({ runtime: this.#cluster.runtime }, timeoutMs, flushed));
-    this.#queues.close(() => new IllegalStateError('the producer was closed before the record was sent'));
+    await abortable(flushed, signal).catch(() => {});
+    this.#queues.failWaiting(new IllegalStateError('the producer was closed before the record was sent'));
     this.#sender.close(
       (outcome) => new IllegalStateError('the producer was closed before the record was acknowledged', { outcome }),
     );
+    this.#scheduler.changes.close();
     this.#router.close();
-    await this.#cluster.close();
+    // A connection to a silent broker takes a second to end.
+    await abortable(this.#cluster.close(), signal).catch(() => {});
   }
 }

@@ -1,7 +1,7 @@
 import { batchHeaderBytes, type HeaderEntry, recordBytesMax } from '@naru/record';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ProducerConfig } from '../config.ts';
-import { channels } from '../diagnostics/channels.ts';
+import { channels, type SendMessage } from '../diagnostics/channels.ts';
 import { IllegalStateError, RecordTooLargeError, SerializationError, TimeoutError } from '../errors.ts';
 import type { Serializer } from '../serialization/serde.ts';
 import type { OutgoingRecord } from './accumulator.ts';
@@ -9,11 +9,11 @@ import { IgnoredOptions } from './ignored-options.ts';
 import type { SendOptions } from './producer-options.ts';
 import type { ProducerRecord, RecordMetadata } from './producer-record.ts';
 import { RecordEncoder } from './record-encoder.ts';
-import type { SendCallback } from './send-callback.ts';
+import type { Notify, SendCallback } from './send-callback.ts';
 import { asSendError, type SendQueues } from './send-queues.ts';
 import type { Sender } from './sender.ts';
 import type { OpenTransaction, Transactions } from './transactions/transactions.ts';
-import type { WaitingSend } from './waiting-sends.ts';
+import { copyContent, type SendCall, type WaitingSend } from './waiting-send.ts';
 
 export interface AdmissionParts<K, V> {
   readonly cluster: Cluster;
@@ -22,10 +22,14 @@ export interface AdmissionParts<K, V> {
   readonly valueSerializer: Serializer<V> | undefined;
   readonly queues: SendQueues;
   readonly sender: Sender;
+  readonly notify: Notify;
   readonly transactions: Transactions | undefined;
 }
 
-/** Serializes and validates the records of the application, assigns them to the open transaction, and queues them. */
+/**
+ * The one point at which the producer takes a record. It is serialized, validated, assigned to the open transaction,
+ * and copied into a batch or a queue before the application's call returns.
+ */
 export class RecordAdmission<K, V> {
   /** Once this is set, every record is rejected. */
   isClosing = false;
@@ -38,6 +42,9 @@ export class RecordAdmission<K, V> {
   readonly #transactions: Transactions | undefined;
   readonly #recordBytesLimit: number;
   readonly #ignored: IgnoredOptions;
+  readonly #notify: Notify;
+  /** The record that is serialized, but not copied yet. */
+  #uncopied: OutgoingRecord | undefined;
   #hasWarnedOfMissingValue = false;
 
   constructor(parts: AdmissionParts<K, V>) {
@@ -46,6 +53,7 @@ export class RecordAdmission<K, V> {
     this.#config = config;
     this.#queues = parts.queues;
     this.#sender = parts.sender;
+    this.#notify = parts.notify;
     this.#transactions = parts.transactions;
     this.#encoder = new RecordEncoder(parts.keySerializer, parts.valueSerializer, (topic) => this.#onNoValue(topic));
     this.#ignored = new IgnoredOptions(parts.cluster.logger);
@@ -53,14 +61,15 @@ export class RecordAdmission<K, V> {
   }
 
   /** Sends the record. Returns false if the caller should wait for `ready` before it sends the next record. */
-  offer(record: ProducerRecord<K, V>, callback: SendCallback, transaction?: OpenTransaction): boolean {
-    return this.admit(record, callback, transaction) === undefined && this.#transactions?.pauses.current === undefined;
+  offer(record: ProducerRecord<K, V>, callback: SendCallback, transaction?: OpenTransaction, list?: SendCall): boolean {
+    const waiting = this.#admit(record, callback, transaction, list);
+    return waiting === undefined && this.#transactions?.pauses.current === undefined;
   }
 
   /** Sends the record, and resolves when it is acknowledged. */
   send(record: ProducerRecord<K, V>, options?: SendOptions, transaction?: OpenTransaction): Promise<RecordMetadata> {
     return new Promise((resolve, reject) => {
-      const signal = options?.signal;
+      const signal = this.#ignored.usableSignal(options?.signal);
       const timeoutMs = this.#ignored.usableTimeout(options?.timeoutMs);
       this.#ignored.checkOptions(options);
       if (signal?.aborted) return reject(signal.reason);
@@ -74,7 +83,7 @@ export class RecordAdmission<K, V> {
         if (metadata === undefined) reject(error);
         else resolve(metadata);
       };
-      const waiting = this.admit(record, settle, transaction);
+      const waiting = this.#admit(record, settle, transaction);
       if (waiting !== undefined && signal !== undefined) this.#queues.cancelOnAbort(waiting, signal, settle);
     });
   }
@@ -98,41 +107,57 @@ export class RecordAdmission<K, V> {
    * Returns the waiting send if the record could not be added to a batch yet. Errors are passed to the callback and
    * never thrown.
    */
-  admit(record: ProducerRecord<K, V>, callback: SendCallback, transaction?: OpenTransaction): WaitingSend | undefined {
+  #admit(
+    record: ProducerRecord<K, V>,
+    callback: SendCallback,
+    transaction?: OpenTransaction,
+    list?: SendCall,
+  ): WaitingSend | undefined {
+    const outer = this.#uncopied;
     let settle = callback;
     try {
       if (this.#transactions !== undefined) settle = this.#transactions.admit(transaction, callback);
-      return this.#queues.add(this.outgoing(record, settle));
+      this.#uncopied = this.#outgoing(record, settle);
+      return this.#queues.add(this.#uncopied, list);
     } catch (error) {
       const failure = asSendError(error, record?.topic);
-      queueMicrotask(() => settle(failure, undefined));
+      queueMicrotask(() => this.#notify(settle, failure));
       return undefined;
+    } finally {
+      this.#uncopied = outer;
     }
   }
 
-  /** Serializes and validates a record, or throws. */
-  outgoing(record: ProducerRecord<K, V>, callback: SendCallback): OutgoingRecord {
+  /** Returns a copy of a record that is to be scheduled, or throws. */
+  takeForLater(record: ProducerRecord<K, V>): OutgoingRecord {
+    const outgoing = this.#outgoing(record, undefined);
+    copyContent(outgoing);
+    return outgoing;
+  }
+
+  /** Serializes and validates a record, or throws. A scheduled record has no callback. */
+  #outgoing(record: ProducerRecord<K, V>, callback: SendCallback | undefined): OutgoingRecord {
+    // A partitioner is sending a record, and the serializer may reuse the bytes of the record that it is placing.
+    if (this.#uncopied !== undefined) copyContent(this.#uncopied);
     const { key, value, headers: ownHeaders } = this.#encoder.encode(record);
     this.#ignored.checkRecord(record);
     const { topic } = record;
-    const headers = channels.send.hasSubscribers ? this.#announce(topic, key, value, ownHeaders) : ownHeaders;
+    const headers = channels.send.hasSubscribers
+      ? this.#announce({ topic, key, value, headers: [...ownHeaders] }, callback === undefined)
+      : ownHeaders;
     const bytesMax = recordBytesMax(key, value, headers);
     this.#check(record, bytesMax);
     this.#transactions?.pauses.count(bytesMax);
     const timestampMs = record.timestamp ?? this.#cluster.runtime.clock.wallMs();
     const partition = record.partition ?? -1;
-    return { topic, partition, key, value, headers, timestampMs, bytesMax, callback };
+    return { topic, partition, key, value, headers, ownHeaders, timestampMs, bytesMax, callback };
   }
 
   /** Returns the headers, including those that subscribers have added. */
-  #announce(
-    topic: string,
-    key: Uint8Array | null,
-    value: Uint8Array | null,
-    ownHeaders: readonly HeaderEntry[],
-  ): HeaderEntry[] {
-    const headers = [...ownHeaders];
-    channels.send.publish({ clientId: this.#config['client.id'], topic, key, value, headers });
+  #announce(record: Omit<SendMessage, 'clientId'>, isScheduled: boolean): HeaderEntry[] {
+    const { topic, key, value, headers } = record;
+    const message = { clientId: this.#config['client.id'], topic, key, value, headers };
+    channels.send.publish(isScheduled ? { ...message, isScheduled } : message);
     return headers;
   }
 

@@ -2,7 +2,9 @@ import { closest } from '@naru/config';
 import type { HeaderEntry } from '@naru/record';
 import { KafkaError, SerializationError } from '../errors.ts';
 import { isNothing } from '../serialization/only-null.ts';
+import { mayShareBytes } from '../serialization/own-bytes.ts';
 import type { SerializeContext, Serializer } from '../serialization/serde.ts';
+import { catchIfPromise, messageOf } from '../thrown.ts';
 import type { HeadersInput, HeaderValue, ProducerRecord } from './producer-record.ts';
 
 export interface EncodedRecord {
@@ -19,6 +21,8 @@ export class RecordEncoder<K, V> {
   readonly #key: Serializer<K> | undefined;
   readonly #value: Serializer<V> | undefined;
   readonly #onNoValue: (topic: string) => void;
+  /** The serializer of values may write into the scratch buffer that holds the key. */
+  readonly #mustCopyKey: boolean;
 
   /** `onNoValue` is called for records without a value. */
   constructor(
@@ -29,6 +33,7 @@ export class RecordEncoder<K, V> {
     this.#key = key;
     this.#value = value;
     this.#onNoValue = onNoValue;
+    this.#mustCopyKey = mayShareBytes(key) && mayShareBytes(value);
   }
 
   encode(record: ProducerRecord<K, V>): EncodedRecord {
@@ -45,7 +50,8 @@ export class RecordEncoder<K, V> {
     }
     // A separate list, to which serializers can add headers regardless of the form that the application passed.
     const headers = headerList(record.headers);
-    const key = serialized(this.#key, 'key', record.key, { topic, part: 'key', headers });
+    let key = serialized(this.#key, 'key', record.key, { topic, part: 'key', headers });
+    if (this.#mustCopyKey) key &&= Buffer.from(key);
     const value = serialized(this.#value, 'value', record.value, { topic, part: 'value', headers });
     return { key, value, headers: headers.length === 0 ? noHeaders : encodeHeaders(headers, topic) };
   }
@@ -91,16 +97,13 @@ function serialized<T>(
     bytes = serializer.serialize(value, context);
   } catch (error) {
     if (error instanceof KafkaError) throw error;
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new SerializationError(`the ${part} cannot be serialized: ${reason}`, { topic, cause: error });
+    throw new SerializationError(`the ${part} cannot be serialized: ${messageOf(error)}`, { topic, cause: error });
   }
   if (bytes === null || bytes instanceof Uint8Array) return bytes;
   const returned: unknown = bytes;
-  if (!(returned instanceof Promise)) {
+  if (!catchIfPromise(returned)) {
     throw new SerializationError(`the serializer of the ${part} returned a ${typeof returned}, not bytes`, { topic });
   }
-  // Nobody else holds this promise, so its rejection would end the process.
-  returned.catch(() => {});
   const fix = 'serializers must be synchronous, so await the encoding first and send its bytes';
   throw new SerializationError(`the serializer of the ${part} returned a promise, not bytes; ${fix}`, { topic });
 }
@@ -121,11 +124,12 @@ function headerList(headers: HeadersInput | undefined): [name: string, value: Ui
 
 /** As in KafkaJS, a name with several values may have a list. */
 function pairsOf(headers: HeadersInput): readonly (readonly [name: string, value: HeaderValue])[] {
-  if (isList(headers)) return headers;
-  return Object.entries(headers).flatMap(([name, value]) =>
-    Array.isArray(value)
-      ? value.map((one): [string, HeaderValue] => [name, one])
-      : [[name, value as HeaderValue] as const],
+  if (Array.isArray(headers)) return headers;
+  const entries = Symbol.iterator in headers ? [...headers] : Object.entries(headers);
+  return entries.flatMap((entry) =>
+    Array.isArray(entry?.[1])
+      ? entry[1].map((one): [string, HeaderValue] => [entry[0], one])
+      : [entry as readonly [string, HeaderValue]],
   );
 }
 
@@ -137,10 +141,6 @@ function encodeHeaders(headers: HeadersInput, topic: string): HeaderEntry[] {
     const [name, value] = entry;
     return [name, plain(`value of the header '${name}'`, value, topic)];
   });
-}
-
-function isList(headers: HeadersInput): headers is Exclude<HeadersInput, Readonly<Record<string, unknown>>> {
-  return Array.isArray(headers);
 }
 
 function noHeadersError(topic: string): SerializationError {

@@ -43,14 +43,11 @@ export class RecordScheduler<K, V> {
     // The coordinator keeps every id in memory, so this one is shorter than a UUID.
     const { id = Buffer.from(random.nextBytes(12)).toString('base64url') } = options;
     const limits = this.#limitsOf(id, options);
-    const outgoing = this.#admission.outgoing(record, () => {});
+    const outgoing = this.#admission.takeForLater(record);
     mustBe(record.timestamp === undefined, "a scheduled record gets the time of its delivery; remove its 'timestamp'");
     const { topic, bytesMax: bytes } = outgoing;
-    // The application may reuse its buffers when this call returns.
-    const copy = (given: Uint8Array | null): Uint8Array | undefined =>
-      given === null ? undefined : Buffer.from(given);
-    const headers = outgoing.headers.map(([name, value]) => ({ name, value: copy(value) }));
-    const content = { key: copy(outgoing.key), value: copy(outgoing.value), headers };
+    const headers = outgoing.headers.map(([name, value]) => ({ name, value: value ?? undefined }));
+    const content = { key: outgoing.key ?? undefined, value: outgoing.value ?? undefined, headers };
     const schedule = { ...timing, partition: outgoing.partition, content };
     const calledMs = this.#cluster.nowMs();
     const place = (route: TopicRoute): undefined => {

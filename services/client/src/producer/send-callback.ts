@@ -1,5 +1,33 @@
 import type { KafkaError } from '../errors.ts';
+import type { ClientLogger } from '../logger.ts';
+import { catchIfPromise } from '../thrown.ts';
 import type { RecordMetadata } from './producer-record.ts';
 
-/** Called once, with either the error or the metadata. Must not throw. */
+/** Called once, with either the error or the metadata. If it throws or rejects, the producer logs that error. */
 export type SendCallback = (error: KafkaError | null, metadata: RecordMetadata | undefined) => void;
+
+/** Calls the callback of a send, and never throws. @internal */
+export type Notify = (callback: SendCallback | undefined, error: KafkaError | null, metadata?: RecordMetadata) => void;
+
+/** A callback that fails usually does so for every record, so at most one failure is logged in this time. */
+const logIntervalMs = 1_000;
+
+/** @internal */
+export function notifier(logger: ClientLogger, nowMs: () => number): Notify {
+  let failures = 0;
+  let loggedMs = Number.NEGATIVE_INFINITY;
+  const onError = (err: unknown): void => {
+    failures++;
+    if (nowMs() < loggedMs + logIntervalMs) return;
+    loggedMs = nowMs();
+    logger.error({ err, failures }, 'the callback of a send failed, which does not affect its record');
+  };
+  return (callback, error, metadata) => {
+    try {
+      const result: unknown = callback?.(error, metadata);
+      if (result !== undefined) catchIfPromise(result, onError);
+    } catch (thrown) {
+      onError(thrown);
+    }
+  };
+}

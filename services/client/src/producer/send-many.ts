@@ -1,15 +1,19 @@
+import type { Runtime } from '@naru/runtime';
 import { type KafkaError, SendManyError } from '../errors.ts';
 import type { ProducerRecord, RecordMetadata } from './producer-record.ts';
 import type { SendCallback } from './send-callback.ts';
+import type { SendCall } from './waiting-send.ts';
 
-/** The functions of a producer that `sendMany` needs. */
+/** An iterator is read for this long before the event loop gets a turn. */
+const turnMs = 4;
+
+/** The functions of a producer that `sendMany` and the stream need. */
 export interface ListSender<K, V> {
-  send(record: ProducerRecord<K, V>, callback: SendCallback): boolean;
+  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
+  send(record: ProducerRecord<K, V>, callback: SendCallback, list?: SendCall): boolean;
   ready(topic: string): Promise<void>;
   /** Whether the metadata contains the topic. */
   isTopicKnown(topic: string): boolean;
-  /** Waits for the topic as a record would, and throws the same error. */
-  partitionsFor(topic: string): Promise<unknown>;
 }
 
 /** See `Producer.sendMany`. */
@@ -21,8 +25,9 @@ export async function sendMany<K, V>(
     throw new TypeError('sendMany takes a list of records, each with its topic: [{ topic, key, value }]');
   }
   const sends = new ListSends(producer);
-  if (Array.isArray(records)) await sends.awaitTopics(records);
-  if (Symbol.asyncIterator in Object(records)) {
+  if (Array.isArray(records) || records instanceof Set) sends.sendAll([...records]);
+  else if (Symbol.asyncIterator in Object(records)) {
+    sends.beginTurn();
     for await (const record of records) {
       const pause = sends.send(record);
       if (pause !== undefined) await pause;
@@ -47,6 +52,11 @@ class ListSends<K, V> {
    * of each waiting in turn.
    */
   readonly #missing = new Map<string, KafkaError>();
+  /**
+   * When the event loop is due. A synchronous iterator has no such time before its first wait, because it is then read
+   * during the call, and programs rely on that when they reuse its source.
+   */
+  #yieldAtMs: number | undefined;
   #settledCount = 0;
   #onSettled: (() => void) | undefined;
 
@@ -54,13 +64,17 @@ class ListSends<K, V> {
     this.#producer = producer;
   }
 
-  /** Waits for all topics of a list at the same time, so that several missing topics cost only one wait. */
-  async awaitTopics(records: readonly ProducerRecord<K, V>[]): Promise<void> {
-    const unknown = unknownTopics(this.#producer, records);
-    if (unknown.length < 2) return;
-    const lookUp = (topic: string): Promise<unknown> =>
-      this.#producer.partitionsFor(topic).catch((error: KafkaError) => this.#missing.set(topic, error));
-    await Promise.all(unknown.map(lookUp));
+  /** Takes all records now. Those for which there is no room wait in the producer. */
+  sendAll(records: readonly ProducerRecord<K, V>[]): void {
+    const { clock } = this.#producer.runtime;
+    const list = { atMs: clock.monotonicMs(), isList: true };
+    for (const record of records)
+      this.#producer.send(record, this.#callbackFor(this.#produced.push(undefined) - 1), list);
+    list.atMs = clock.monotonicMs();
+  }
+
+  beginTurn(): void {
+    this.#yieldAtMs = this.#producer.runtime.clock.monotonicMs() + turnMs;
   }
 
   /** Returns a promise if the next record must wait. */
@@ -69,10 +83,16 @@ class ListSends<K, V> {
     const known = this.#missing.size === 0 ? undefined : this.#missing.get(record?.topic);
     if (known !== undefined && !this.#producer.isTopicKnown(record.topic)) {
       this.#fail(index, known);
-      return undefined;
+      return this.#yieldIfDue();
     }
     const hasRoom = this.#producer.send(record, this.#callbackFor(index));
-    return hasRoom ? undefined : this.#awaitRoom(record.topic, index);
+    return hasRoom ? this.#yieldIfDue() : this.#awaitRoom(record?.topic, index);
+  }
+
+  #yieldIfDue(): Promise<void> | undefined {
+    const { clock, timers } = this.#producer.runtime;
+    if (this.#yieldAtMs === undefined || clock.monotonicMs() < this.#yieldAtMs) return undefined;
+    return new Promise<void>((resolve) => timers.nextTurn(resolve)).then(() => this.beginTurn());
   }
 
   /** The callback must not refer to the record, which would then survive garbage collections until its response. */
@@ -86,6 +106,7 @@ class ListSends<K, V> {
 
   async #awaitRoom(topic: string, index: number): Promise<void> {
     await this.#producer.ready(topic);
+    this.beginTurn();
     if (this.#producer.isTopicKnown(topic)) return;
     const failure = this.#failures.findLast((each) => each.index === index);
     if (failure !== undefined) this.#missing.set(topic, failure.error);
@@ -125,17 +146,4 @@ class ListSends<K, V> {
   #settle(): void {
     if (++this.#settledCount === this.#produced.length) this.#onSettled?.();
   }
-}
-
-function unknownTopics<K, V>(producer: ListSender<K, V>, records: readonly ProducerRecord<K, V>[]): readonly string[] {
-  const topics = new Set<string>();
-  let last: string | undefined;
-  for (const record of records) {
-    // Invalid records are reported when they are sent.
-    const topic = record?.topic;
-    if (topic === last || typeof topic !== 'string') continue;
-    last = topic;
-    if (topic !== '' && !producer.isTopicKnown(topic)) topics.add(topic);
-  }
-  return [...topics];
 }

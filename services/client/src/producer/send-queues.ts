@@ -1,20 +1,16 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ProducerConfig } from '../config.ts';
-import {
-  AuthorizationError,
-  BufferExhaustedError,
-  KafkaError,
-  SerializationError,
-  UnknownTopicOrPartitionError,
-} from '../errors.ts';
+import { BufferExhaustedError, KafkaError, SerializationError, UnknownTopicOrPartitionError } from '../errors.ts';
 import { errorFromRpc } from '../errors-from-wire.ts';
 import { partitionKey } from '../topic-partition.ts';
 import type { Accumulator, OutgoingRecord } from './accumulator.ts';
+import type { Notify } from './send-callback.ts';
 import type { Sender } from './sender.ts';
-import type { TopicRouter } from './topic-router.ts';
-import { type WaitingSend, WaitingSends } from './waiting-sends.ts';
+import type { TopicRoute, TopicRouter } from './topic-router.ts';
+import { RecordPacker, type SendCall, unpack, type WaitingSend } from './waiting-send.ts';
+import { WaitingSends } from './waiting-sends.ts';
 
-/** Maximum number of sends that wait for metadata or buffer memory. Further sends fail immediately. */
+/** Maximum number of sends that wait in one queue, apart from the records of lists. Further sends fail immediately. */
 const waitingSendsMax = 1_000_000;
 
 export interface SendQueuesParts {
@@ -23,6 +19,7 @@ export interface SendQueuesParts {
   readonly accumulator: Accumulator;
   readonly router: TopicRouter;
   readonly sender: Sender;
+  readonly notify: Notify;
 }
 
 /**
@@ -35,43 +32,50 @@ export class SendQueues {
   readonly #accumulator: Accumulator;
   readonly #router: TopicRouter;
   readonly #sender: Sender;
-  /** Sends that wait for buffer memory, in order. */
-  readonly #waiting: WaitingSends;
+  readonly #notify: Notify;
+  readonly #packer = new RecordPacker();
   /**
-   * Sends that wait for metadata, in order. The key is the topic, or the `partitionKey` if the topic exists but lacks
-   * the partition. Sends to a missing partition therefore do not delay sends to other partitions.
+   * The key is the topic, or the `partitionKey` if the topic exists but lacks the partition. Sends to a missing
+   * partition therefore do not delay sends to other partitions.
    */
-  readonly #waitingForMetadata = new Map<string, WaitingSends>();
+  readonly #queues = new Map<string, WaitingSends>();
+  /**
+   * The queues that wait for buffer memory; all others wait for metadata. They take turns, so that a long list delays
+   * only its own topic.
+   */
+  readonly #starved = new Set<WaitingSends>();
+  #isAdvancing = false;
   #progress: (() => void)[] = [];
 
-  constructor({ cluster, config, accumulator, router, sender }: SendQueuesParts) {
+  constructor({ cluster, config, accumulator, router, sender, notify }: SendQueuesParts) {
     this.#cluster = cluster;
     this.#maxBlockMs = config['max.block.ms'];
     this.#accumulator = accumulator;
     this.#router = router;
     this.#sender = sender;
-    const timeoutError = (send: WaitingSend): KafkaError => {
-      const { reason } = cluster.problems;
-      const cause = reason === undefined ? '' : `; ${reason}`;
-      return new BufferExhaustedError(`buffer.memory was full for max.block.ms${cause}`, { topic: send.topic });
-    };
-    this.#waiting = new WaitingSends(cluster.runtime, timeoutError, () => this.onProgress());
+    this.#notify = notify;
   }
 
-  /** Adds the record to a batch, or returns the entry with which the record waits in a queue. */
-  add(record: OutgoingRecord): WaitingSend | undefined {
-    const mustWait = this.#waiting.size > 0 || this.#earlierSends(record.topic, record.partition) !== undefined;
-    if (!mustWait && this.#append(record)) return undefined;
-    const send: WaitingSend = { ...record, deadlineMs: this.#cluster.nowMs() + this.#maxBlockMs, isWaiting: true };
-    this.#wait(send);
+  /** Copies the record into a batch, or into a queue, in which case it returns the entry. */
+  add(record: OutgoingRecord, list: SendCall | undefined): WaitingSend | undefined {
+    const { topic, partition } = record;
+    const route = this.#router.find(topic, partition);
+    const isNext = this.#queues.size === 0 || (this.#starved.size === 0 && this.#earlierSends(record) === undefined);
+    if (isNext && route !== undefined && this.#accumulator.append(route.choose(record), record)) return undefined;
+    const earlier = this.#earlierSends(record);
+    if (list === undefined && (earlier?.singlesCount ?? 0) >= waitingSendsMax) {
+      throw new BufferExhaustedError(`${waitingSendsMax} sends are already waiting`, { topic });
+    }
+    const send = this.#packer.pack(record, list ?? { atMs: this.#cluster.nowMs(), isList: false });
+    if (earlier === undefined) this.#open(send);
+    else earlier.push(send);
     return send;
   }
 
   /** Whether a send is waiting for buffer memory, or for the metadata of `topic` (default: of any topic). */
   isBlocked(topic?: string): boolean {
-    if (this.#waiting.size > 0) return true;
-    const queues = this.#waitingForMetadata;
-    return topic === undefined ? [...queues.keys()].some((key) => !key.includes('/')) : queues.has(topic);
+    if (this.#starved.size > 0) return true;
+    return topic === undefined ? [...this.#queues.keys()].some((key) => !key.includes('/')) : this.#queues.has(topic);
   }
 
   /** Resolves when every record that was added before this call has succeeded or failed. */
@@ -79,15 +83,14 @@ export class SendQueues {
     this.#accumulator.flushes++;
     this.#sender.wake();
     try {
-      const left = async (all: Iterable<WaitingSends>): Promise<void> => {
-        for (const sends of all) {
-          const entered = sends.enteredCount;
+      const left = async (all: readonly WaitingSends[]): Promise<void> => {
+        for (const [sends, entered] of all.map((one) => [one, one.enteredCount] as const)) {
           while (sends.leftCount < entered) await this.nextProgress();
         }
       };
-      await left([...this.#waitingForMetadata.values()]);
+      await left([...this.#queues.values()]);
       // In the meantime, sends to a missing partition of an existing topic have moved to another queue.
-      await left([...this.#waitingForMetadata.values(), this.#waiting]);
+      await left([...this.#queues.values()].filter(({ key }) => key.includes('/')));
       const target = this.#accumulator.lastSequence;
       while (!this.#accumulator.isSettledUpTo(target)) await this.nextProgress();
     } finally {
@@ -117,26 +120,24 @@ export class SendQueues {
   cancel(send: WaitingSend, error?: KafkaError): void {
     const { callback } = send;
     send.callback = undefined;
-    for (const sends of [this.#waiting, ...this.#waitingForMetadata.values()]) sends.dropCancelled();
-    if (error !== undefined) callback?.(error, undefined);
+    for (const sends of this.#queues.values()) sends.dropCancelled();
+    if (error !== undefined) this.#notify(callback, error);
+    this.#advance();
     this.onProgress();
   }
 
-  /** Called when buffer memory was released. The waiting sends receive the memory first, in order. */
+  /** Called when buffer memory was released. The waiting sends receive the memory first. */
   admitWaiting(): void {
-    if (this.#waiting.size === 0) return;
-    for (let head = this.#waiting.peek(); head !== undefined; head = this.#waiting.peek()) {
-      if (head.callback !== undefined && !this.#endWait(head)) return;
-      this.#waiting.take();
-    }
+    if (this.#starved.size === 0) return;
+    this.#advance();
     this.onProgress();
   }
 
   /** Called after records have left a queue, succeeded or failed. */
   onProgress(): void {
     const { fatalError } = this.#sender;
-    if (fatalError !== undefined) this.failWaiting(() => fatalError);
-    this.#accumulator.isStarved = this.#waiting.size > 0;
+    if (fatalError !== undefined) this.failWaiting(fatalError);
+    this.#accumulator.isStarved = this.#starved.size > 0;
     const progress = this.#progress;
     if (progress.length === 0) return;
     this.#progress = [];
@@ -147,101 +148,140 @@ export class SendQueues {
     return new Promise((resolve) => this.#progress.push(resolve));
   }
 
-  failWaiting(error: () => KafkaError): void {
-    this.#waiting.failAll(error);
-    for (const sends of this.#waitingForMetadata.values()) sends.failAll(error);
-  }
-
-  close(error: () => KafkaError): void {
-    this.failWaiting(error);
-    this.#waitingForMetadata.clear();
+  failWaiting(error: KafkaError): void {
+    for (const sends of [...this.#queues.values()]) this.#fail(sends, error);
+    this.#advance();
   }
 
   isTopicKnown(topic: string): boolean {
     return this.#router.find(topic, -1) !== undefined;
   }
 
-  /** Adds the record to a batch of its partition. Returns false when metadata or buffer memory is missing. */
-  #append(record: OutgoingRecord): boolean {
-    const queue = this.#router.find(record.topic, record.partition)?.choose(record);
-    return queue !== undefined && this.#accumulator.append(queue, record);
+  /** Returns the waiting sends that a send to this partition must not overtake. */
+  #earlierSends({ topic, partition }: OutgoingRecord): WaitingSends | undefined {
+    return this.#queues.get(topic) ?? this.#queues.get(partitionKey(topic, partition));
   }
 
-  /** Returns the sends to this partition that are waiting for metadata. A later send must not overtake them. */
-  #earlierSends(topic: string, partition: number): WaitingSends | undefined {
-    const waiting = this.#waitingForMetadata;
-    return waiting.size === 0 ? undefined : (waiting.get(topic) ?? waiting.get(partitionKey(topic, partition)));
+  #open(first: WaitingSend): WaitingSends {
+    const { topic, partition } = first;
+    const hasRoute = this.#router.find(topic, partition) !== undefined;
+    const key = !hasRoute && this.isTopicKnown(topic) ? partitionKey(topic, partition) : topic;
+    const sends = new WaitingSends(key, this.#cluster.runtime, this.#maxBlockMs, (due) => this.#expire(due));
+    this.#queues.set(key, sends);
+    sends.push(first);
+    if (hasRoute) {
+      this.#starved.add(sends);
+      this.#hurry();
+    } else void this.#awaitMetadata(sends);
+    return sends;
   }
 
-  #wait(send: WaitingSend): void {
-    const earlier = this.#earlierSends(send.topic, send.partition);
-    if (this.#waiting.size >= waitingSendsMax || (earlier?.size ?? 0) >= waitingSendsMax) {
-      throw new BufferExhaustedError(`${waitingSendsMax} sends are already waiting`, { topic: send.topic });
-    }
-    if (earlier !== undefined) earlier.push(send);
-    else if (this.#router.find(send.topic, send.partition) === undefined) this.#waitForMetadata(send);
-    else this.#waitForMemory(send);
-  }
-
-  #waitForMemory(send: WaitingSend): void {
+  /** Lingering batches hold the memory for which sends are waiting. */
+  #hurry(): void {
     this.#accumulator.isStarved = true;
-    this.#waiting.push(send);
     this.#sender.wake();
   }
 
-  #waitForMetadata(first: WaitingSend): void {
-    const { topic, partition } = first;
-    const key = this.isTopicKnown(topic) ? partitionKey(topic, partition) : topic;
-    const partitionsMin = key === topic ? 1 : partition + 1;
-    const timeoutError = (): KafkaError => this.#cluster.metadata.topicError(topic, partitionsMin);
-    const sends = new WaitingSends(this.#cluster.runtime, timeoutError, () => this.onProgress());
-    sends.push(first);
-    this.#waitingForMetadata.set(key, sends);
-    void this.#resolve(key, sends);
-  }
-
-  /** Processes the sends of one queue in order, as the metadata for each send becomes available. */
-  async #resolve(key: string, sends: WaitingSends): Promise<void> {
+  async #awaitMetadata(sends: WaitingSends): Promise<void> {
     for (let head = sends.peek(); head !== undefined; head = sends.peek()) {
-      const { topic, partition, deadlineMs } = head;
-      const isForTopic = key === topic;
-      if (this.#router.find(topic, partition) !== undefined) {
-        sends.take();
-        if (head.callback !== undefined && (this.#waiting.size > 0 || !this.#endWait(head))) {
-          head.isWaiting = true;
-          this.#waitForMemory(head);
-        }
-      } else if (isForTopic && this.isTopicKnown(topic)) {
-        sends.take();
-        head.isWaiting = true;
-        const earlier = this.#waitingForMetadata.get(partitionKey(topic, partition));
-        if (earlier === undefined) this.#waitForMetadata(head);
-        else earlier.push(head);
-      } else {
-        try {
-          await this.#cluster.metadata.topic(topic, deadlineMs, { partitionsMin: isForTopic ? 1 : partition + 1 });
-        } catch (error) {
-          // The first send has timed out, or its topic will never be available. Later sends may have time left.
-          if (sends.peek() === head) sends.take()?.callback?.(asSendError(error, topic), undefined);
-          // One refusal answers all waiting sends, each of which would otherwise wait for its own request.
-          const refusedCount = error instanceof AuthorizationError ? sends.size : 0;
-          for (let i = 0; i < refusedCount; i++) sends.take()?.callback?.(asSendError(error, topic), undefined);
-        }
+      const { deadlineMs } = sends;
+      try {
+        await this.#cluster.metadata.topic(head.topic, deadlineMs, { partitionsMin: partitionsMin(sends, head) });
+        break;
+      } catch (cause) {
+        const error = asSendError(cause, head.topic);
+        // One refusal answers all waiting sends. After a timeout, later sends may have time left.
+        if (!error.retriable && this.#cluster.nowMs() < deadlineMs) this.#fail(sends, error);
+        this.#expire(sends);
       }
     }
-    // The queue is deleted in the same turn in which it was found empty. Otherwise a later send could be added to a
-    // queue that is no longer processed.
-    this.#waitingForMetadata.delete(key);
+    if (sends.size === 0) this.#queues.delete(sends.key);
+    else this.#starved.add(sends);
+    this.#advance();
+    this.onProgress();
+    if (this.#starved.size > 0) this.#hurry();
+  }
+
+  /** Moves waiting sends into batches until the memory is used up. */
+  #advance(): void {
+    // Partitioners and callbacks may call the producer.
+    if (this.#isAdvancing) return;
+    this.#isAdvancing = true;
+    for (const sends of this.#starved) {
+      let hasMemory = this.#advanceFirst(sends);
+      while (hasMemory && this.#starved.size === 1 && this.#starved.has(sends)) hasMemory = this.#advanceFirst(sends);
+      // The queue keeps its turn, so that small records cannot starve a large one.
+      if (!hasMemory) break;
+      if (this.#starved.delete(sends)) this.#starved.add(sends);
+    }
+    this.#isAdvancing = false;
+  }
+
+  /** Returns false if the first send must continue to wait for buffer memory. */
+  #advanceFirst(sends: WaitingSends): boolean {
+    sends.dropCancelled();
+    const send = sends.peek();
+    if (send === undefined) {
+      this.#starved.delete(sends);
+      this.#queues.delete(sends.key);
+      return true;
+    }
+    const { topic, partition } = send;
+    const route = this.#router.find(topic, partition);
+    const earlier =
+      partition < 0 || this.#queues.size === 1 ? undefined : this.#queues.get(partitionKey(topic, partition));
+    if (route !== undefined && (earlier ?? sends) === sends) return this.#append(sends, send, route);
+    if (sends.key === topic && this.isTopicKnown(topic)) {
+      sends.take();
+      if (earlier === undefined) this.#open(send).advancedMs = sends.advancedMs;
+      else earlier.push(send);
+    } else {
+      this.#starved.delete(sends);
+      this.#queues.delete(sends.key);
+      this.#fail(sends, new UnknownTopicOrPartitionError('the topic was deleted', { topic }));
+    }
+    return true;
+  }
+
+  #append(sends: WaitingSends, send: WaitingSend, route: TopicRoute): boolean {
+    try {
+      const record = unpack(send);
+      const queue = route.choose(record);
+      // The partitioner may have cancelled the send, or aborted its transaction.
+      if (!send.isWaiting) return true;
+      if (!this.#accumulator.append(queue, record)) return false;
+      if (send.call.isList) sends.advancedMs = this.#cluster.nowMs();
+      if (send.isWaiting) sends.take();
+    } catch (error) {
+      if (send.isWaiting) this.#notify(sends.take()?.callback, asSendError(error, send.topic));
+    }
+    return true;
+  }
+
+  #expire(sends: WaitingSends): void {
+    const head = sends.peek();
+    if (head !== undefined) this.#fail(sends, this.#timeoutError(sends, head), this.#cluster.nowMs());
+    this.#advance();
     this.onProgress();
   }
 
-  /** Returns false when the send must continue to wait for buffer memory. */
-  #endWait(send: WaitingSend): boolean {
-    const { topic, partition } = send;
-    if (this.#router.find(topic, partition) !== undefined) return this.#append(send);
-    send.callback?.(new UnknownTopicOrPartitionError('the topic was deleted', { topic, partition }), undefined);
-    return true;
+  #timeoutError(sends: WaitingSends, head: WaitingSend): KafkaError {
+    const { metadata, problems } = this.#cluster;
+    if (!this.#starved.has(sends)) return metadata.topicError(head.topic, partitionsMin(sends, head));
+    const cause = problems.reason === undefined ? '' : `; ${problems.reason}`;
+    return new BufferExhaustedError(`buffer.memory was full for max.block.ms${cause}`, { topic: head.topic });
   }
+
+  /** Fails the sends with a deadline up to `untilMs`, but not those that their callbacks add. */
+  #fail(sends: WaitingSends, error: KafkaError, untilMs = Number.POSITIVE_INFINITY): void {
+    const entered = sends.enteredCount;
+    while (sends.leftCount < entered && sends.deadlineMs <= untilMs) this.#notify(sends.take()?.callback, error);
+  }
+}
+
+/** The number of partitions that the topic needs before the queue can advance. */
+function partitionsMin({ key }: WaitingSends, { topic, partition }: WaitingSend): number {
+  return key === topic ? 1 : partition + 1;
 }
 
 export function asSendError(error: unknown, topic: string): KafkaError {

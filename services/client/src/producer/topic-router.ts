@@ -2,7 +2,8 @@ import type { Random } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { TopicInfo } from '../cluster/metadata.ts';
 import type { ProducerConfig } from '../config.ts';
-import { IllegalStateError } from '../errors.ts';
+import { ConfigError, IllegalStateError } from '../errors.ts';
+import { catchIfPromise } from '../thrown.ts';
 import type { Accumulator, OutgoingRecord, PartitionQueue } from './accumulator.ts';
 import { partitionForKey } from './murmur2.ts';
 import { type PartitionFunction, roundRobin, StickyChoice, type TopicLoad } from './partitioner.ts';
@@ -88,6 +89,10 @@ export class TopicRoute implements TopicLoad {
     const partition = partitioner({ topic, key, value, partitionsCount, available: this.#available });
     const queue = this.#queues[partition];
     if (queue === undefined) {
+      if (catchIfPromise(partition)) {
+        const fix = "partitioners must be synchronous, so await the choice first and set the record's 'partition'";
+        throw new IllegalStateError(`the partitioner returned a promise; ${fix}`, { topic });
+      }
       throw new IllegalStateError(`the partitioner chose ${partition} of ${partitionsCount} partitions`, { topic });
     }
     return queue;
@@ -117,6 +122,11 @@ export class TopicRouter {
     config: ProducerConfig,
     custom: PartitionFunction | undefined,
   ) {
+    if (custom !== undefined && custom !== null && typeof custom !== 'function') {
+      throw new ConfigError(
+        "'partitioner' must be a function that returns a partition: ({ key, partitionsCount }) => 0",
+      );
+    }
     this.#cluster = cluster;
     this.#accumulator = accumulator;
     const kind = config['partitioner.class'];
@@ -136,7 +146,12 @@ export class TopicRouter {
   /** Returns the topic's route; undefined while the topic, or its partition `partition` (unless -1), is unknown. */
   find(topic: string, partition: number): TopicRoute | undefined {
     const route = this.#routes.get(topic) ?? this.#add(topic);
-    return route !== undefined && partition < route.partitionsCount ? route : undefined;
+    if (route === undefined || partition < route.partitionsCount) return route;
+    // `schedule` fetches metadata without a refresh, so the image can be newer than the route.
+    const info = this.#cluster.metadata.image.topics.get(topic);
+    if (info === undefined || partition >= info.partitions.length) return undefined;
+    route.update(info);
+    return route;
   }
 
   close(): void {

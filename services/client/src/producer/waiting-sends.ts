@@ -1,44 +1,53 @@
 import { Fifo, type Runtime, type Timer } from '@naru/runtime';
-import type { KafkaError } from '../errors.ts';
-import type { OutgoingRecord } from './accumulator.ts';
-
-/** A record that is not in a batch yet, because metadata or buffer memory is missing. */
-export interface WaitingSend extends OutgoingRecord {
-  /** `max.block.ms` after the call, in monotonic milliseconds. */
-  readonly deadlineMs: number;
-  /** False as soon as the send was removed from the queue. */
-  isWaiting: boolean;
-}
+import type { WaitingSend } from './waiting-send.ts';
 
 /**
- * Sends that wait for the same condition, in the order of their calls. Their deadlines are in the same order, so that
- * one timer for the first send is sufficient.
+ * The waiting sends of one topic or of one missing partition, in the order of their calls. Their deadlines are in the
+ * same order, so that one timer for the first send is sufficient.
  */
 export class WaitingSends {
-  readonly #runtime: Runtime;
-  readonly #timeoutError: (send: WaitingSend) => KafkaError;
-  readonly #onExpired: () => void;
-  readonly #sends = new Fifo<WaitingSend>();
-  #timer: Timer | undefined;
+  /** The topic, or the `partitionKey`. */
+  readonly key: string;
+  /**
+   * When a record of a list last entered a batch. `max.block.ms` then starts again for all sends behind it, because a
+   * long list would otherwise time out on a healthy cluster.
+   */
+  advancedMs = Number.NEGATIVE_INFINITY;
+  /** The number of sends that belong to no list. */
+  singlesCount = 0;
   /**
    * The total numbers of sends added and removed. All sends that were queued at a given moment have left when
    * `leftCount` reaches the `enteredCount` of that moment.
    */
   enteredCount = 0;
   leftCount = 0;
+  readonly #runtime: Runtime;
+  readonly #maxBlockMs: number;
+  readonly #onTimer: (sends: WaitingSends) => void;
+  readonly #sends = new Fifo<WaitingSend>();
+  #timer: Timer | undefined;
 
-  constructor(runtime: Runtime, timeoutError: (send: WaitingSend) => KafkaError, onExpired: () => void) {
+  /** `onTimer` removes the sends that have reached their deadline. */
+  constructor(key: string, runtime: Runtime, maxBlockMs: number, onTimer: (sends: WaitingSends) => void) {
+    this.key = key;
     this.#runtime = runtime;
-    this.#timeoutError = timeoutError;
-    this.#onExpired = onExpired;
+    this.#maxBlockMs = maxBlockMs;
+    this.#onTimer = onTimer;
   }
 
   get size(): number {
     return this.#sends.length;
   }
 
+  /** The deadline of the first send, in monotonic milliseconds. */
+  get deadlineMs(): number {
+    return Math.max(this.peek()?.call.atMs ?? Number.POSITIVE_INFINITY, this.advancedMs) + this.#maxBlockMs;
+  }
+
   push(send: WaitingSend): void {
+    send.isWaiting = true;
     this.enteredCount++;
+    if (!send.call.isList) this.singlesCount++;
     this.#sends.push(send);
     if (this.size === 1) this.#arm();
   }
@@ -52,6 +61,7 @@ export class WaitingSends {
     if (send === undefined) return undefined;
     send.isWaiting = false;
     this.leftCount++;
+    if (!send.call.isList) this.singlesCount--;
     if (this.size === 0) this.#timer?.cancel();
     return send;
   }
@@ -61,25 +71,13 @@ export class WaitingSends {
     for (let head = this.peek(); head !== undefined && head.callback === undefined; head = this.peek()) this.take();
   }
 
-  failAll(error: (send: WaitingSend) => KafkaError): void {
-    for (let send = this.take(); send !== undefined; send = this.take()) send.callback?.(error(send), undefined);
-  }
-
   #arm(): void {
     this.#timer?.cancel();
-    const head = this.peek();
-    if (head === undefined) return;
-    const delayMs = Math.max(0, head.deadlineMs - this.#runtime.clock.monotonicMs());
-    this.#timer = this.#runtime.timers.after(delayMs, () => this.#expire());
-  }
-
-  #expire(): void {
-    const nowMs = this.#runtime.clock.monotonicMs();
-    for (let head = this.peek(); head !== undefined && head.deadlineMs <= nowMs; head = this.peek()) {
-      this.take();
-      head.callback?.(this.#timeoutError(head), undefined);
-    }
-    this.#arm();
-    this.#onExpired();
+    if (this.size === 0) return;
+    const { clock, timers } = this.#runtime;
+    this.#timer = timers.after(Math.max(0, this.deadlineMs - clock.monotonicMs()), () => {
+      this.#onTimer(this);
+      this.#arm();
+    });
   }
 }

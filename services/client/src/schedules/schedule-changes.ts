@@ -1,7 +1,7 @@
 import { scheduleMethods, type schedules } from '@naru/rpc';
 import { randomUuid } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
-import { KafkaError, TimeoutError } from '../errors.ts';
+import { IllegalStateError, KafkaError, TimeoutError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import { ScheduleLink } from './schedule-link.ts';
 
@@ -35,7 +35,7 @@ export class ScheduleChanges {
   readonly #cluster: Cluster;
   /** The changes that are not sent yet, by topic. */
   readonly #queues = new Map<string, Set<Pending>>();
-  readonly #unsettled = new Set<Promise<unknown>>();
+  readonly #unsettled = new Map<Pending, Promise<unknown>>();
   #sender: string | undefined;
   #sequence = 0;
 
@@ -52,28 +52,37 @@ export class ScheduleChanges {
     const { timeoutMs, signal } = options;
     signal?.throwIfAborted();
     const queue = this.#queues.get(topic) ?? this.#open(topic);
+    let pending!: Pending;
     const settled = new Promise<schedules.ScheduleChangeResult>((resolve, reject) => {
       const abort = (): void => settle(signal?.reason);
       const settle: Pending['settle'] = (error, result) => {
         timer.cancel();
         signal?.removeEventListener('abort', abort);
         queue.delete(pending);
-        this.#unsettled.delete(settled);
+        this.#unsettled.delete(pending);
         if (result === undefined) reject(error);
         else resolve(result);
       };
-      const pending = { ...options, change, deadlineMs: this.#cluster.nowMs() + timeoutMs, settle, isSent: false };
+      pending = { ...options, change, deadlineMs: this.#cluster.nowMs() + timeoutMs, settle, isSent: false };
       const timer = this.#cluster.runtime.timers.after(timeoutMs, () => settle(this.#timeout(topic, pending)));
       signal?.addEventListener('abort', abort);
       queue.add(pending);
     });
-    this.#unsettled.add(settled);
+    this.#unsettled.set(pending, settled);
     return settled;
   }
 
   /** Resolves when the changes that were submitted so far have succeeded or failed. Undefined without any. */
   flush(): Promise<unknown> | undefined {
-    return this.#unsettled.size === 0 ? undefined : Promise.allSettled(this.#unsettled);
+    return this.#unsettled.size === 0 ? undefined : Promise.allSettled(this.#unsettled.values());
+  }
+
+  /** Fails the changes that are not confirmed yet. */
+  close(): void {
+    const message = 'the producer was closed before the change of a scheduled record was confirmed';
+    for (const { settle, isSent } of this.#unsettled.keys()) {
+      settle(new IllegalStateError(message, { outcome: isSent ? 'indefinite' : 'definite' }));
+    }
   }
 
   #open(topic: string): Set<Pending> {

@@ -1,14 +1,15 @@
 // These serdes are compatible with those in org.apache.kafka.common.serialization, byte for byte. Numbers are
 // big-endian.
 import { rejectValue } from './only-null.ts';
+import { withOwnBytes } from './own-bytes.ts';
 import type { Serde } from './serde.ts';
 
 /** Text; default: UTF-8. Invalid bytes are read as U+FFFD, as in Java. */
 export function string(encoding: BufferEncoding = 'utf8'): Serde<string> {
-  return {
+  return withOwnBytes<Serde<string>>({
     serialize: (value) => Buffer.from(expectType('string', value), encoding),
     deserialize: (bytes) => bytes.toString(encoding),
-  };
+  });
 }
 
 /** Java's Short: 2 bytes. Throws for a number outside of its range. */

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { abortable as untilAborted } from '../../abortable.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { Waiters } from '../../cluster/waiters.ts';
 import type { ProducerConfig } from '../../config.ts';
@@ -13,6 +14,7 @@ import {
   TransactionAbortedError,
   UnknownTransactionEndError,
 } from '../../errors.ts';
+import { textOf } from '../../thrown.ts';
 import type { PartitionSequence, ProducerIdentity } from '../partition-sequence.ts';
 import type { SendCallback } from '../send-callback.ts';
 import type { GroupOfOffsets } from './group-of-offsets.ts';
@@ -82,7 +84,9 @@ export class OpenTransaction {
   include<Result>(sending: Promise<Result>): Promise<Result> {
     const failed = (cause: unknown): void => {
       if (this.state !== 'open') return;
-      this.fail(cause instanceof KafkaError ? cause : new KafkaError(`sendMany has failed: ${cause}`, { cause }));
+      this.fail(
+        cause instanceof KafkaError ? cause : new KafkaError(`sendMany has failed: ${textOf(cause)}`, { cause }),
+      );
     };
     const ended: Promise<void> = sending.catch(failed).then(() => void this.lists.delete(ended));
     this.lists.add(ended);
@@ -162,7 +166,7 @@ export class Transactions {
   #watched(open: OpenTransaction, callback: SendCallback): SendCallback {
     return (error, metadata) => {
       if (error !== null) this.#onWriteFailed(open, error);
-      callback(error, metadata);
+      return callback(error, metadata);
     };
   }
 
@@ -342,24 +346,24 @@ export class Transactions {
 
   /**
    * Prevents further transactions. Waits up to `timeoutMs` for a transaction that belongs to a `Transaction` object to
-   * end, and aborts any other transaction.
+   * end, and aborts any other transaction. The signal ends the wait earlier.
    */
-  async close(timeoutMs: number): Promise<void> {
+  async close(timeoutMs: number, signal: AbortSignal): Promise<void> {
     this.#isClosing = true;
     this.#waiters.settle();
     const deadlineMs = this.#cluster.nowMs() + timeoutMs;
     const hasEnded = (): true | undefined => (this.#isIdle ? true : undefined);
     const timeoutError = (): KafkaError => new TimeoutError('the transaction has not ended in time');
     const mayWait = this.#open?.isOwned || this.#open?.state !== 'open';
-    if (mayWait) await this.#waiters.waitUntil(hasEnded, { deadlineMs, timeoutError }).catch(() => {});
+    if (mayWait) await this.#waiters.waitUntil(hasEnded, { deadlineMs, timeoutError, signal }).catch(() => {});
     if (this.#open?.state === 'open') {
       const ended = this.abort(this.#open).catch((err: unknown) => {
         this.#cluster.logger.warn({ err }, 'the open transaction was not aborted; the brokers will abort it');
       });
-      await this.#waiters.waitUntil(hasEnded, { deadlineMs, timeoutError }).catch(() => {});
+      await this.#waiters.waitUntil(hasEnded, { deadlineMs, timeoutError, signal }).catch(() => {});
       if (this.#isIdle) await ended;
     }
-    await this.#calls.close();
+    await untilAborted(this.#calls.close(), signal).catch(() => {});
   }
 
   get #isIdle(): boolean {
@@ -382,6 +386,10 @@ export class Transactions {
 
   #onWriteFailed(open: OpenTransaction, error: KafkaError): void {
     if (open !== this.#open || open.state === 'aborting') return;
+    // No further record is sent, so an application that awaits them before it aborts would wait for their timeouts.
+    if (open.failure === undefined) {
+      this.#cluster.runtime.timers.nextTurn(() => this.isActive(open) && this.#host.abandon(abortable(error)));
+    }
     open.fail(error);
     if (isFatalWrite(error)) this.#end(fatalAtCoordinator(error, this.#config));
   }

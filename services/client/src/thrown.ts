@@ -1,0 +1,22 @@
+/** Converts any value to text. The application may throw anything, and `String` itself throws for some objects. */
+export function textOf(value: unknown): string {
+  try {
+    return String(value);
+  } catch {
+    return 'a value that cannot be converted to text';
+  }
+}
+
+export function messageOf(thrown: unknown): string {
+  return textOf(thrown instanceof Error ? thrown.message : thrown);
+}
+
+/**
+ * Handles the rejection of a promise that the application has returned where none is awaited, because that rejection
+ * would end the process. Returns whether the result is a promise.
+ */
+export function catchIfPromise(result: unknown, onError: (error: unknown) => void = () => {}): boolean {
+  if (typeof (result as PromiseLike<unknown> | undefined)?.then !== 'function') return false;
+  Promise.resolve(result).catch(onError);
+  return true;
+}
