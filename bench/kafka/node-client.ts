@@ -54,7 +54,7 @@ async function likeKafkaJs(kafka: ReturnType<typeof require>, isConfluent: boole
 const brokers = servers.split(',');
 const clients: Readonly<Record<string, () => Promise<NodeClient>>> = {
   async naru() {
-    const { Client } = await import('@naru/client');
+    const { Client }: typeof import('@naru/client') = await import(pathToFileURL(require.resolve('@naru/client')).href);
     const client = new Client({ bootstrapServers: servers });
     const producer = client.producer();
     return {

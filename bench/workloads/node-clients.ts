@@ -1,4 +1,5 @@
 import { type ChildProcess, fork } from 'node:child_process';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@naru/client';
 import { npmPackages, prebuiltAddon, Unavailable } from '../../tests/harness/installed.ts';
@@ -17,18 +18,20 @@ interface NodeClient {
 }
 
 const program = fileURLToPath(new URL('../kafka/node-client.ts', import.meta.url));
+const sdk: NodeClient = { title: 'SDK', name: 'naru', modules: import.meta.dirname };
 const writing: Task = { role: 'producer', topic: 'written', records: 400_000 };
 const reading: Task = { role: 'consumer', topic: 'read', records: 1_000_000 };
 
 /** Compares the SDK's producer and consumer with other Node clients, on Naru and on Apache Kafka. */
-export async function benchNodeClients({ runs, withKafka }: LoadOptions): Promise<Figure[]> {
+export async function benchNodeClients({ runs, withKafka, baseline }: LoadOptions): Promise<Figure[]> {
+  if (baseline !== undefined) return besideBaseline(runs, baseline);
   const figures: Figure[] = [];
   try {
     const kafkaJs = await npmPackages('kafkajs', ['kafkajs', 'kafkajs-snappy']);
     const platformatic = await npmPackages('platformatic', ['@platformatic/kafka@2', 'lz4-napi', 'snappy']);
     // The SDK runs first in each round, so that it does not profit from brokers that the others have warmed up.
     const clients = [
-      { title: 'SDK', name: 'naru', modules: import.meta.dirname },
+      sdk,
       { title: 'KafkaJS', name: 'kafkajs', modules: kafkaJs },
       { title: '@platformatic/kafka', name: 'platformatic', modules: platformatic },
       ...(await confluentIfAvailable()),
@@ -47,6 +50,12 @@ export async function benchNodeClients({ runs, withKafka }: LoadOptions): Promis
     console.error(`the comparison of Node clients is incomplete: ${error.message}`);
   }
   return figures;
+}
+
+async function besideBaseline(runs: number, checkout: string): Promise<Figure[]> {
+  const clients = [sdk, { ...sdk, title: 'baseline', modules: resolve(checkout) }];
+  const rates = await measure(startLocalCluster, clients, runs);
+  return [writing, reading].map((task, i) => figureOf(task, 'Naru', 0.95, clients, rates[i] ?? []));
 }
 
 async function confluentIfAvailable(): Promise<NodeClient[]> {
