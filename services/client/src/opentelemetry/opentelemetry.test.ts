@@ -1,3 +1,4 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { errorCodes } from '@naru/kafka-protocol';
 import {
   context,
@@ -21,7 +22,7 @@ import {
   type ReadableSpan,
   SimpleSpanProcessor,
 } from '@opentelemetry/sdk-trace-base';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 import { ScriptedGroups } from '../testing/scripted-groups.ts';
@@ -251,6 +252,36 @@ test('another propagator of the application is used, and the traceparent is adde
   } finally {
     propagation.disable();
   }
+});
+
+test('each occurrence of a repeating record starts a trace that is linked to its declaration', async () => {
+  const declared = inSpan('declare', () => {}).span;
+  for (const name of ['schedule.due', 'schedule.next', 'schedule.next']) {
+    const headers = [['traceparent', Buffer.from(parentFor(declared))] as const, [name, Buffer.from('1')] as const];
+    await traced(() => {}, { tracerProvider })({ topic: 't', partition: 0, offset: 0n, headers });
+  }
+  const traces = called('process t').map((span) => span.spanContext().traceId);
+  expect([traces[0], new Set(traces).size]).toEqual([declared.traceId, 3]);
+  expect(called('process t').flatMap(linkedTo)).toEqual(traces.map(() => declared.spanId));
+});
+
+test('a record that is scheduled outside of a span has no trace header', async () => {
+  const { cluster, producer } = await setUp();
+  const seen = vi.fn();
+  subscribe('naru:producer:send', seen);
+  const scheduled = producer.schedule({ topic: 't', value: 'v' }, { delayMs: 1, timeoutMs: 0 });
+  unsubscribe('naru:producer:send', seen);
+  await cluster.run(Promise.allSettled([scheduled]));
+  expect(seen.mock.lastCall?.[0].headers).toEqual([]);
+});
+
+test('a waiting record keeps its headers and receives the trace of its batch', async () => {
+  const { cluster, producer, read } = await setUp();
+  const own = Buffer.from('a');
+  const sent = producer.send({ topic: 't', partition: 0, value: 'v', headers: { own } });
+  own.fill('x');
+  await cluster.run(sent);
+  expect(`${(await read())[0]?.headers}`).toBe(`own,a,traceparent,${parentFor(called('send t')[0]!.spanContext())}`);
 });
 
 test('metrics count sent and consumed records and measure operations', async () => {

@@ -13,8 +13,8 @@ type Handled = HandledRecord | HandledBatch;
 
 /**
  * Wraps a record or batch handler in a span. The span of a record continues the record's trace. The span of a batch
- * starts a new trace and is linked to the batch's records. Use the wrapper with `consumer.run` or around the body of a
- * loop. Errors of the handler are recorded in the span and rethrown.
+ * or of a repeating record starts a new trace and is linked to its records. Use the wrapper with `consumer.run` or
+ * around the body of a loop. Errors of the handler are recorded in the span and rethrown.
  */
 export function traced<Subject extends Handled, Rest extends readonly unknown[], Result>(
   handler: (subject: Subject, ...rest: Rest) => Result,
@@ -62,5 +62,7 @@ function beginProcess({ tracer, system }: Instruments, subject: Handled): Span {
   }
   const own = { ...attributes, [names.offset]: Number(subject.offset) };
   const options = { kind: SpanKind.CONSUMER, attributes: own, links: linksTo([subject]) };
-  return tracer.startSpan(name, options, extract(subject.headers));
+  // All occurrences have the headers of their declaration, whose trace would otherwise never end.
+  const repeats = subject.headers.some(([header]) => header === 'schedule.next');
+  return tracer.startSpan(name, options, repeats ? ROOT_CONTEXT : extract(subject.headers));
 }
