@@ -43,7 +43,9 @@ beforeAll(async () => {
   await producer.sendMany(Array.from({ length: 12 }, () => ({ topic: 'orders-jobs', value: markup })));
   for (const options of [{ groupId: 'orders-plain' }, { groupId: 'orders-careful', deadLetter: 'orders-letters' }]) {
     const worker = client.worker({ ...options, topics: ['orders-jobs'] }, ({ offset }) =>
-      Promise.reject(new UnrecoverableError(`550 invalid address ${offset} ${markup}`)),
+      Promise.reject(
+        new UnrecoverableError(`550 invalid address ${offset} ${markup}`, { cause: new Error('refused') }),
+      ),
     );
     await vi.waitFor(
       async () => expect((await detail(options.groupId)).offsets[0]?.deadJobs?.retryable).toBe(12),
@@ -112,7 +114,7 @@ test('the list of dead jobs has pages, and rejects what is not a dead job', asyn
 
 test('a letter is found although the clock of its worker is minutes off, and only with Read on its topic', async () => {
   const path = (job: string) => `topics/orders-letters/letters?group=orders-careful&jobs=${job}`;
-  const [job, error] = ['orders-jobs:0:7', expect.stringContaining('550 invalid address 7')];
+  const [job, error] = ['orders-jobs:0:7', expect.stringMatching(/550 invalid address 7.*caused by Error: refused/)];
   expect(await api.get(path(`${job}@${Date.now() - 240_000}`))).toMatchObject([{ job, error }]);
   expect(await api.get(path(`${job}@0,orders-jobs:0:12@${Date.now() + 3_600_000}`))).toEqual([]);
   await expect(api.get(path(job))).rejects.toThrow('400');

@@ -20,3 +20,17 @@ export function catchIfPromise(result: unknown, onError: (error: unknown) => voi
   Promise.resolve(result).catch(onError);
   return true;
 }
+
+const causesMax = 8;
+
+/** Returns the causes of an error, nearest first. They include the parts of an `AggregateError`. */
+export function causesOf(thrown: unknown): unknown[] {
+  const found = new Set([thrown]);
+  for (const one of found) {
+    const { cause, name, errors } = Object(one) as Partial<AggregateError>;
+    for (const next of [cause, ...(name === 'AggregateError' && Array.isArray(errors) ? errors : [])]) {
+      if (next !== undefined && next !== null && found.size <= causesMax) found.add(next);
+    }
+  }
+  return [...found].slice(1);
+}

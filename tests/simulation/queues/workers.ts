@@ -69,7 +69,7 @@ export class QueueWorker {
         ...(parameters.workerWritesLetters && { deadLetter: lettersTopic }),
         onSettled: (record, outcome) => checker.settled(this.node.name, record, outcome),
       },
-      (record, { attempt }) => this.#run(record, attempt),
+      (record, { attempt }) => this.#run(record, attempt).catch(throwWithoutStack),
     );
     this.#worker.done.then(() => this.node.runtime === runtime && this.node.crash(), fail);
   }
@@ -140,4 +140,9 @@ export class QueueWorker {
     }
     return 'plain';
   }
+}
+
+/** A dead letter contains the stack, whose paths would make the course of a seed depend on the checkout. */
+function throwWithoutStack(error: Error): never {
+  throw Object.assign(error, { stack: undefined });
 }

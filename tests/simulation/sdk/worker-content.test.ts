@@ -127,6 +127,23 @@ test('a handler that changes its bytes affects neither its retry nor its letter'
     expect([[...seen], letters.map(({ value, own }) => `${value} own,${own}`).sort()]).toEqual([expected, expected]);
   }));
 
+test('a letter has the causes and the stack of its error if they fit', () =>
+  play(1, async (stage) => {
+    const values = ['a', 'b'.repeat(1_500)];
+    await createQueue(stage, 'q', values);
+    await limitTopic(stage, 'q-dead', 7_000);
+    const message = 'm'.repeat(5_000);
+    const cause = new AggregateError([new Error('refused'), Object.create(null), 'c'.repeat(5_000)]);
+    const error = Object.assign(new TypeError(message, { cause }), { stack: `TypeError: ${message}\n    at mail` });
+    cause.cause = error;
+    startWorker(stage, 'q', once, () => Promise.reject(error));
+    const [small, large] = await lettersOf(stage, 'q', 2);
+    expect(small?.['dead-letter.cause']).toMatch(/^AggregateError; Error: refused; .{968}$/);
+    expect(small?.['dead-letter.stack']).toMatch(/^TypeError: m{500}\n {4}at mail$/);
+    expect([small, large]).toMatchObject(values.map((value) => ({ value, 'dead-letter.message': message })));
+    expect(large?.['dead-letter.stack']).toBeUndefined();
+  }));
+
 test('a dead letter function receives the value that the handler has received', () =>
   play(1, async (stage) => {
     await createQueue(stage, 'q', ['[1,2]']);

@@ -1,6 +1,14 @@
-import { RecordBatchTooLargeError, RecordTooLargeError, SerializationError } from '../errors.ts';
+import {
+  CorruptRecordError,
+  DeliveryLimitError,
+  JobTimeoutError,
+  RecordBatchTooLargeError,
+  RecordTooLargeError,
+  SerializationError,
+} from '../errors.ts';
 import type { ClientLogger } from '../logger.ts';
 import type { Producer } from '../producer/producer.ts';
+import { causesOf, textOf } from '../thrown.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
 import type { RecordBytes } from './deserialization.ts';
 import { type DeadLetterWriter, describeError, placeOf } from './record-runner.ts';
@@ -30,8 +38,28 @@ export function deadLetterWriter<K, V>(
       value: writable(value, record),
       headers: [...record.headers, ...origin],
     };
-    await producer.send(letter, { signal });
+    const details = detailsOf(error, message);
+    await producer
+      .send({ ...letter, headers: [...letter.headers, ...details] }, { signal })
+      .catch(ifOversized((cause) => (details.length > 0 ? producer.send(letter, { signal }) : Promise.reject(cause))));
   };
+}
+
+const causeLengthMax = 1_000;
+const stackLengthMax = 4_000;
+/** The stacks of these errors show only the worker. */
+const workerErrors = [CorruptRecordError, DeliveryLimitError, JobTimeoutError];
+
+/** Returns the headers that a letter has only if it has room for them. */
+function detailsOf(error: unknown, message: string): [name: string, value: string][] {
+  const { stack } = Object(error) as Partial<Error>;
+  const hasStack = typeof stack === 'string' && !workerErrors.some((type) => error instanceof type);
+  // A stack begins with the message, which must leave room for the calls.
+  const shortStack = hasStack ? stack.replace(message, () => message.slice(0, messageLengthMax)) : '';
+  return Object.entries({
+    'dead-letter.cause': causesOf(error).map(textOf).join('; ').slice(0, causeLengthMax),
+    'dead-letter.stack': shortStack.slice(0, stackLengthMax),
+  }).filter(([, text]) => text !== '');
 }
 
 /** The length to which the error of an oversized letter is cut. */

@@ -53,7 +53,8 @@ export class LetterSearch {
     const wanted = this.#jobs.get(job);
     if (wanted === undefined || (header('group') ?? this.#group) !== this.#group) return;
     if (Math.abs(timestampMs - wanted.diedMs) > wanted.distanceMs) return;
-    const text = [header('error'), header('message')].filter(Boolean).join(': ');
+    const thrown = [header('error'), header('message')].filter(Boolean).join(': ');
+    const text = header('cause') ? `${thrown} (caused by ${header('cause')})` : thrown;
     const error = text.length > errorLengthMax ? `${text.slice(0, errorLengthMax)}…` : text;
     wanted.distanceMs = Math.abs(timestampMs - wanted.diedMs);
     wanted.letter = { job, partition, offset, error };
