@@ -2,6 +2,7 @@ import type { Mutant } from './mutant.ts';
 
 const worker = 'services/client/src/worker/';
 const neighbours = 'tests/simulation/sdk/worker-neighbours.test.ts';
+const applications = 'tests/simulation/sdk/worker-applications.test.ts';
 const outages = 'tests/simulation/sdk/worker-outages.test.ts';
 
 /** Wrong rules with which a worker lets healthy jobs die. */
@@ -53,5 +54,37 @@ export const workerMutants: readonly Mutant[] = [
     wrong: 'doubts = 0;',
     guard: 'pauseOnOutage',
     test: `${worker}outage-detector.test.ts`,
+  },
+  {
+    name: 'trust-the-origin-in-a-job',
+    file: `${worker}job.ts`,
+    line: 'return Object.assign(copy, this.record, this.origin, { key, value, headers });',
+    wrong: 'return Object.assign(copy, this.record, { key, value, headers });',
+    guard: 'worker',
+    test: applications,
+  },
+  {
+    name: 'start-jobs-without-a-turn',
+    file: `${worker}job-queue.ts`,
+    line: 'if (nowMs - this.#busySinceMs >= turnMs) {',
+    wrong: 'if (false) {',
+    guard: 'worker',
+    test: applications,
+  },
+  {
+    name: 'blame-a-job-for-the-shutdown',
+    file: `${worker}failed-jobs.ts`,
+    line: 'if (this.#isClosing && !(error instanceof PostponeError) && isOfShutdown(error, options.signal)) {',
+    wrong: 'if (this.#isClosing && !(error instanceof PostponeError) && false) {',
+    guard: 'worker',
+    test: applications,
+  },
+  {
+    name: 'wait-for-a-silent-leader-after-the-limit',
+    file: `${worker}worker.ts`,
+    line: 'const untilMs = Math.min(dueMs, this.#abortedMs) + closeGraceMs;',
+    wrong: 'const untilMs = this.#abortedMs + closeGraceMs;',
+    guard: 'worker',
+    test: applications,
   },
 ];

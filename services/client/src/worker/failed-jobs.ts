@@ -5,7 +5,8 @@ import { captureContext } from '../async-context.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ConsumerRecord, Deserializers } from '../consumer/consumer-record.ts';
 import { type DeadLetterWriter, describeError, placeOf } from '../consumer/record-runner.ts';
-import type { KafkaError } from '../errors.ts';
+import { IllegalStateError, type KafkaError } from '../errors.ts';
+import { causesOf } from '../thrown.ts';
 import type { Attempt, Failure } from './attempt.ts';
 import type { Job } from './job.ts';
 import type { OutageDetector } from './outage-detector.ts';
@@ -49,7 +50,12 @@ export class FailedJobs<K, V> {
     const failures = failureCount === undefined ? deliveryCount : failureCount + 1;
     const attempts = failureCount === undefined && isSuspect ? undefined : options.retry?.attempts;
     const isLast = isFinal || failures >= Math.min(attempts ?? Infinity, deliveryLimit());
-    const fields = { err: error, ...placeOf(job.record), attempt: deliveryCount };
+    const fields = { err: error, ...placeOf(job.origin), attempt: deliveryCount };
+    if (this.#isClosing && !(error instanceof PostponeError) && isOfShutdown(error, options.signal)) {
+      cluster.logger.warn(fields, 'job interrupted by the shutdown, returning it');
+      job.acknowledge(ackTypes.return);
+      return;
+    }
     let postponedMs: number | undefined;
     if (error instanceof PostponeError) postponedMs = error.delayMs;
     else if (!isFinal) postponedMs = outages?.onFailure(`${job}`, serial, error, isLast);
@@ -140,7 +146,7 @@ export class FailedJobs<K, V> {
         await this.#sleep(cluster.retryPauseMs(tries), signal);
       }
     }
-    cluster.logger.error(placeOf(job.record), 'a failed job is left to the group without its dead letter');
+    cluster.logger.error(placeOf(job.origin), 'a failed job is left to the group without its dead letter');
     return ackTypes.return;
   }
 
@@ -150,8 +156,8 @@ export class FailedJobs<K, V> {
     let record: ConsumerRecord = job.originalRecord();
     if (typeof options.deadLetter === 'function') {
       if (isDeserialized) await deserializers.apply(record);
-      // The application may recognise its job by the object.
-      record = Object.assign(job.record, record);
+      job.restore(record);
+      record = job.record;
     }
     await deadLetter?.(record, error, signal);
   }
@@ -169,4 +175,14 @@ export class FailedJobs<K, V> {
   #sleep(delayMs: number, signal: AbortSignal): Promise<void> {
     return sleep(this.#parts.cluster.runtime.timers, delayMs, signal).catch(() => undefined);
   }
+}
+
+/** Other errors count even during a shutdown, or a failing job would never die in a program that runs briefly. */
+function isOfShutdown(error: unknown, signal: AbortSignal | undefined): boolean {
+  return [error, ...causesOf(error)].some(
+    (one) =>
+      (one instanceof IllegalStateError && one.message.includes(' closed')) ||
+      Object(one).name === 'AbortError' ||
+      (signal?.aborted && one === signal.reason),
+  );
 }

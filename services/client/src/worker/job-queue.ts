@@ -14,6 +14,8 @@ const soonMs = 100;
 const waitingMsMax = 250;
 /** A worker acquires at most one record ahead for each handler, or this many if that is more. */
 const aheadMin = 16;
+/** Jobs are started for this long before the event loop gets a turn. */
+const turnMs = 5;
 
 interface QueueParts {
   readonly cluster: Cluster;
@@ -40,6 +42,8 @@ export class JobQueue implements Neighbour {
   #suspect: Job | undefined;
   /** An estimate of a job's duration, which rises at once and falls slowly. */
   #jobMs: number | undefined;
+  /** When the first job since `onTurn` has started. */
+  #busySinceMs: number | undefined;
   #isClosing = false;
 
   constructor(parts: QueueParts) {
@@ -102,6 +106,12 @@ export class JobQueue implements Neighbour {
     this.advance(sinceMs);
   }
 
+  /** Called in the turn of the event loop that follows `wake`. */
+  onTurn(nowMs: number): void {
+    this.#busySinceMs = undefined;
+    this.advance(nowMs);
+  }
+
   /** Starts the waiting jobs that may start, and returns those that should not wait any longer. */
   advance(calledMs: number): void {
     const { cluster, stallLimit } = this.#parts;
@@ -118,6 +128,11 @@ export class JobQueue implements Neighbour {
         : this.#isClosing && !mayStart;
       if (shouldReturn) this.#returnWaiting();
       if (shouldReturn || !mayStart || this.runningCount >= stallLimit.concurrency) return;
+      this.#busySinceMs ??= nowMs;
+      if (nowMs - this.#busySinceMs >= turnMs) {
+        this.wake();
+        return;
+      }
       this.#waiting.shift();
       if (!next.job.isEnded) this.#start(next.job, isAlone, nowMs);
     }

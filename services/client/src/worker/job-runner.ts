@@ -58,7 +58,7 @@ export class JobRunner<K, V> {
       const attempt = new Attempt(job, serial, end);
       const timer = cluster.runtime.timers.after(jobTimeoutMs, () => {
         const message = `${job} has exceeded its jobTimeoutMs of ${formatMs(jobTimeoutMs)}`;
-        attempt.abort(new JobTimeoutError(message, job.record));
+        attempt.abort(new JobTimeoutError(message, job.origin));
       });
       const fail = (error: unknown): void => end({ error, isFinal: error instanceof UnrecoverableError });
       this.#attempts.set(job, attempt);

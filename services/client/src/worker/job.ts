@@ -36,7 +36,9 @@ export interface LockHolder {
 
 /** One delivery of a record, from its acquisition until its acknowledgement is confirmed or its lock is lost. */
 export class Job {
-  readonly record: ConsumerRecord;
+  /** The application receives this object and may change it. */
+  record: ConsumerRecord;
+  readonly origin: Omit<ConsumerRecord, 'key' | 'value' | 'headers' | 'error' | 'toJSON'>;
   readonly offset: number;
   readonly delivery: shares.AcquiredRecords;
   /** Set if the batch cannot be decoded. The record then has only its origin. */
@@ -51,8 +53,10 @@ export class Job {
   #hasStarted = false;
 
   constructor({ record, delivery, undecodable, original }: AcquiredRecord, holder: LockHolder, lockedMs: number) {
+    const { topic, partition, offset, timestamp, timestampType, leaderEpoch } = record;
     this.record = record;
-    this.offset = Number(record.offset);
+    this.origin = { topic, partition, offset, timestamp, timestampType, leaderEpoch };
+    this.offset = Number(offset);
     this.delivery = delivery;
     this.undecodable = undecodable;
     this.original = original;
@@ -95,19 +99,26 @@ export class Job {
     this.moveTo('running');
     if (this.#hasStarted) {
       // The earlier run has deserialized the record in place, or has added its error.
-      Object.assign(this.record, this.originalRecord());
+      this.restore(this.originalRecord());
       Reflect.deleteProperty(this.record, 'error');
     }
     this.#hasStarted = true;
   }
 
-  /** Returns a copy of the record with the bytes that were delivered. */
+  /** The application may recognize its job by the object, which is therefore replaced only if it has been frozen. */
+  restore(original: ConsumerRecord): void {
+    if (!Object.entries(original).every(([name, value]) => Reflect.set(this.record, name, value)))
+      this.record = original;
+  }
+
+  /** Returns a copy of the record as it was delivered. */
   originalRecord(): ConsumerRecord {
     const { key, value, headers } = this.original?.recordAt(this.offset) ?? this.record;
-    return Object.assign(Object.create(Object.getPrototypeOf(this.record)), this.record, { key, value, headers });
+    const copy: object = Object.create(Object.getPrototypeOf(this.record));
+    return Object.assign(copy, this.record, this.origin, { key, value, headers });
   }
 
   toString(): string {
-    return `the job at offset ${this.offset} of ${this.record.topic}-${this.record.partition}`;
+    return `the job at offset ${this.offset} of ${this.origin.topic}-${this.origin.partition}`;
   }
 }

@@ -60,7 +60,7 @@ export class ShareMembership {
     // A join that is in flight must not arrive after the request to leave.
     const leave = (): Promise<unknown> => this.#lastCall.then(() => this.#send(-1));
     if (this.#link.nodeId >= 0) await until(this.#cluster, leave(), deadlineMs);
-    await this.#link.close();
+    await until(this.#cluster, this.#link.close(), deadlineMs);
   }
 
   async #send(memberEpoch: number): Promise<shares.ShareGroupHeartbeatResponse> {

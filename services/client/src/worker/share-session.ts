@@ -99,6 +99,16 @@ export class ShareSession {
     return undefined;
   }
 
+  /** Since when a response has been due, in monotonic milliseconds. Infinite if none is expected. */
+  get dueMs(): number {
+    const openedMs = this.#stream.isOpen ? Number.POSITIVE_INFINITY : this.#createdMs;
+    return this.#pending.reduce((first, { sentMs, maxWaitMs = 0 }) => Math.min(first, sentMs + maxWaitMs), openedMs);
+  }
+
+  get #pending(): Pending[] {
+    return [...this.#demands.values(), ...this.#acks.values(), this.#ending ?? []].flat();
+  }
+
   /** Replaces the partitions. A session without partitions ends when its jobs have ended. */
   assign(partitions: readonly SharedPartition[]): void {
     this.#wanted = new Map(partitions.map((one) => [keyOf(one), one]));
@@ -130,14 +140,12 @@ export class ShareSession {
     for (const locks of this.#locks.values()) locks.check(cluster.nowMs(), this.#lockDurationMs);
     if (this.#stream.throttle !== undefined) return;
     let lateMs = 0;
-    let dueMs = this.#stream.isOpen ? Number.POSITIVE_INFINITY : this.#createdMs;
-    for (const pending of [...this.#demands.values(), ...this.#acks.values(), this.#ending ?? []].flat()) {
+    for (const pending of this.#pending) {
       pending.lateMs += elapsedMs;
       lateMs = Math.max(lateMs, pending.lateMs);
-      dueMs = Math.min(dueMs, pending.sentMs + (pending.maxWaitMs ?? 0));
     }
     const broker = this.#brokerId;
-    if (cluster.nowMs() >= dueMs + overdueAfterMs(this.#previousDelayMs)) cluster.metadata.suspect(broker);
+    if (cluster.nowMs() >= this.dueMs + overdueAfterMs(this.#previousDelayMs)) cluster.metadata.suspect(broker);
     if (lateMs < overdueMs) return;
     // The locks have ended with the leadership, and their jobs would occupy the worker until the timeout.
     if (

@@ -92,6 +92,17 @@ export function checkWorkerOptions<K, V>(options: WorkerOptions<K, V>): void {
   checkTopics(isText(deadLetter) ? [...topics, deadLetter] : topics);
 }
 
+/** The application may change its object in order to start another worker. */
+export function copyOfOptions<K, V>(options: WorkerOptions<K, V>): WorkerOptions<K, V> {
+  const { topics, concurrency, retry, deadLetter, jobTimeoutMs, pauseOnOutage, rateLimit, skipSuperseded } = options;
+  return {
+    ...{ topics, concurrency, deadLetter, jobTimeoutMs, pauseOnOutage, rateLimit, skipSuperseded },
+    retry: { attempts: retry?.attempts, backoffMs: retry?.backoffMs },
+    onSettled: options.onSettled?.bind(options),
+    signal: options.signal,
+  };
+}
+
 function rateLimitChecks(rateLimit: RateLimitOptions | undefined): (true | string)[] {
   const { jobs, perMs, ...unknown }: RateLimitOptions = Object(rateLimit);
   const isValid =

@@ -20,7 +20,7 @@ import { ShareMembership } from './share-membership.ts';
 import { sessionRevision } from './share-session.ts';
 import { StallLimit } from './stall-limit.ts';
 import { SupersededJobs } from './superseded-jobs.ts';
-import type { JobOutcome } from './worker-options.ts';
+import { copyOfOptions, type JobOutcome } from './worker-options.ts';
 
 /** The state of a worker, for health checks. */
 export interface WorkerHealth {
@@ -48,7 +48,10 @@ interface WorkerParts<K, V> extends Omit<JobRunnerParts<K, V>, 'outages' | 'deli
 const tickMs = 250;
 /** A check that is this late shows that the process was not running. */
 const stallMsMin = 1_000;
-/** After its time limit, `close` waits this long for the leaders, and as long for the coordinator. */
+/**
+ * Beyond its time limit, `close` waits until a broker has been silent for this long. A job that is not returned would
+ * count as if it had crashed its worker.
+ */
 const closeGraceMs = 1_000;
 
 /**
@@ -78,12 +81,15 @@ export class Worker<K = Buffer, V = Buffer> {
   #tickedMs: number;
   #isAwake = false;
   #closeByMs: number | undefined;
-  #isAborted = false;
+  /** When the close began, or a leader has last confirmed an outcome. */
+  #confirmedMs = 0;
+  #abortedMs: number | undefined;
   #error: KafkaError | undefined;
   #onDrained: (() => void) | undefined;
 
   /** @internal Created by `Client.worker`. */
-  constructor(parts: WorkerParts<K, V>) {
+  constructor(given: WorkerParts<K, V>) {
+    const parts = { ...given, options: copyOfOptions(given.options) };
     const { cluster, config, options } = parts;
     const { topics, concurrency = 1, pauseOnOutage, signal } = options;
     const wake = (): void => this.#wake();
@@ -213,7 +219,7 @@ export class Worker<K = Buffer, V = Buffer> {
       const nowMs = this.#parts.cluster.nowMs();
       this.#isAwake = false;
       if (nowMs >= this.#tickedMs + tickMs) this.#tick(nowMs);
-      this.#queue.advance(nowMs);
+      this.#queue.onTurn(nowMs);
       if (this.#closeByMs !== undefined) this.#continueClose(nowMs, this.#closeByMs);
       this.#leaders.send(this.#queue);
       this.#alarm.by(this.#tickedMs + tickMs);
@@ -239,6 +245,7 @@ export class Worker<K = Buffer, V = Buffer> {
   }
 
   #onEnded(job: Job, outcome: JobOutcome, error: KafkaError | undefined): void {
+    if (error === undefined && this.#closeByMs !== undefined) this.#confirmedMs = this.#parts.cluster.nowMs();
     if (!job.hasStarted) return;
     this.#counters[outcome]++;
     if (error === undefined) this.#stallLimit.onConfirmed();
@@ -274,7 +281,9 @@ export class Worker<K = Buffer, V = Buffer> {
   #beginClose(timeoutMs?: number): void {
     // Without a time limit of its own, a later call keeps that of the first one.
     if (timeoutMs === undefined && this.#closeByMs !== undefined) return;
-    const byMs = this.#parts.cluster.nowMs() + (timeoutMs ?? closeTimeoutMs);
+    const nowMs = this.#parts.cluster.nowMs();
+    if (this.#closeByMs === undefined) this.#confirmedMs = nowMs;
+    const byMs = nowMs + (timeoutMs ?? closeTimeoutMs);
     this.#closeByMs = Math.min(this.#closeByMs ?? byMs, byMs);
     this.#queue.close();
     this.#runner.close();
@@ -286,10 +295,15 @@ export class Worker<K = Buffer, V = Buffer> {
     for (const session of sessions) session.assign([]);
     if (nowMs >= byMs) {
       const reason = new IllegalStateError('the worker is closed');
-      if (this.#isAborted) for (const session of sessions) session.close(reason);
-      else this.#runner.abort(reason);
-      this.#isAborted = true;
-      this.#closeByMs = nowMs + closeGraceMs;
+      if (this.#abortedMs === undefined) this.#runner.abort(reason);
+      this.#abortedMs ??= nowMs;
+      for (const session of sessions) {
+        // The close has withdrawn the demands, so their responses are due regardless of their waiting time.
+        const dueMs = Math.min(session.dueMs, session.hasDemand ? this.#confirmedMs : Infinity);
+        const untilMs = Math.min(dueMs, this.#abortedMs) + closeGraceMs;
+        if (nowMs >= untilMs) session.close(reason);
+        else this.#alarm.by(untilMs);
+      }
     } else this.#alarm.by(byMs);
     if (this.#queue.runningCount === 0 && sessions.every((session) => session.isClosed)) this.#onDrained?.();
   }
@@ -301,9 +315,10 @@ export class Worker<K = Buffer, V = Buffer> {
     });
     this.#alarm.close();
     this.#tick(cluster.nowMs());
-    await this.#membership.leave(Math.min(this.#closeByMs ?? 0, cluster.nowMs() + 4 * closeGraceMs) + closeGraceMs);
+    const byMs = Math.max(this.#closeByMs ?? 0, this.#confirmedMs + closeGraceMs);
+    await this.#membership.leave(Math.min(byMs, cluster.nowMs() + 5 * closeGraceMs));
     // A letter that is still unsent belongs to a job that the group will deliver again.
     await Promise.allSettled(producers.map((producer) => producer.close({ timeoutMs: 0 })));
-    await cluster.close();
+    await until(cluster, cluster.close(), byMs);
   }
 }

@@ -1,0 +1,83 @@
+// Workers whose applications change their jobs, block the event loop, or close at a bad moment.
+import assert from 'node:assert/strict';
+import { PostponeError } from '@naru/client';
+import { describe, expect, test } from 'vitest';
+import { eventually, numbers } from '../../conformance/on-kafka/stage.ts';
+import { accepted, createQueue, lettersOf, startWorker } from '../../conformance/on-kafka/worker.ts';
+import { sdkProtocols } from './sdk-stage.ts';
+import { on, play, type Work } from './worker-stage.ts';
+
+const once = { retry: { attempts: 1 }, deadLetter: 'q-dead' };
+
+describe.each(sdkProtocols)('protocol %s', (protocol) => {
+  const scenario = (name: string, work: Work): void => test(name, () => play(1, work, protocol));
+
+  scenario('later runs and letters have the original of a changed and frozen job', async (stage) => {
+    for (const name of ['q', 'function']) {
+      await createQueue(stage, name, ['a']);
+      const seen: string[] = [];
+      const deadLetter = name === 'q' ? 'q-dead' : async (job: object) => seen.push(JSON.stringify(job));
+      const retry = { attempts: 2, backoffMs: 0 };
+      const { worker } = startWorker(stage, name, { retry, deadLetter }, (job) => {
+        seen.push(JSON.stringify(job));
+        for (const field of Object.keys(job)) Reflect.set(job, field, 7);
+        Object.freeze(job);
+        throw seen.length === 1 ? new PostponeError(1) : new Error('failed');
+      });
+      retry.attempts = 1;
+      await eventually(stage, () => assert.equal(worker.counters.rejected, 1));
+      expect(seen).toEqual(Array(name === 'q' ? 3 : 4).fill(seen[0]));
+    }
+    const origin = { 'dead-letter.topic': 'q', 'dead-letter.partition': '0', 'dead-letter.offset': '0' };
+    expect(await lettersOf(stage, 'q', 1)).toMatchObject([{ value: 'a', own: 'header', ...origin }]);
+  });
+
+  scenario('synchronous handlers share the event loop', async (stage, { client }) => {
+    await createQueue(stage, 'q', numbers(200));
+    let [blockedMs, longestMs] = [0, 0];
+    const { clock, timers } = client.runtime;
+    const blocked = { wallMs: () => clock.wallMs(), monotonicMs: () => clock.monotonicMs() + blockedMs };
+    const own = on(client, stage, { protocol, runtime: { ...client.runtime, clock: blocked } });
+    const { settles } = startWorker(own, 'q', { concurrency: 50 }, () => {
+      const sinceMs = blockedMs;
+      timers.nextTurn(() => (longestMs = Math.max(longestMs, blockedMs - sinceMs)));
+      blockedMs += 2;
+    });
+    await settles(...accepted(numbers(200)));
+    expect(longestMs).toBeLessThan(20);
+  });
+
+  scenario('only a job that fails by itself dies during a shutdown', async (stage) => {
+    await createQueue(stage, 'q', ['sends', 'aborts', 'fails']);
+    const [producer, stop] = [stage.client.producer(), new AbortController()];
+    const { signal } = stop;
+    const { worker, settles } = startWorker(stage, 'q', { ...once, concurrency: 3, signal }, async ({ value }) => {
+      await stage.pause(1_000);
+      if (value === 'sends') await producer.sendMany([{ topic: 'q', value }]);
+      throw value === 'aborts' ? signal.reason : new Error('failed');
+    });
+    await eventually(stage, () => assert.equal(worker.health().runningJobs, 3));
+    stop.abort('SIGTERM');
+    await producer.close();
+    await settles('sends released', 'aborts released', 'fails rejected');
+  });
+
+  scenario('close ends in time in an outage', async (stage, { sim }) => {
+    const handlers = {
+      idle: () => {},
+      finishing: () => stage.pause(1_000),
+      failing: () => stage.pause(1_000).then(() => assert.fail()),
+      hanging: () => new Promise<void>(() => {}),
+    };
+    for (const [name, handler] of Object.entries(handlers)) {
+      await createQueue(stage, name, ['a']);
+      const own = on(sim.addNode(name), stage, { protocol });
+      const { worker } = startWorker(own, name, { ...once, deadLetter: `${name}-dead` }, handler);
+      await eventually(stage, () => assert.equal(worker.health().runningJobs + worker.counters.accepted, 1));
+      sim.network.isolate(name);
+      const sinceMs = sim.nowMs;
+      await worker.close({ timeoutMs: 1_500 });
+      expect(sim.nowMs - sinceMs, name).toBeLessThan(1_520);
+    }
+  });
+});
