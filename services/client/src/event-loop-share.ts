@@ -29,10 +29,9 @@ export class EventLoopShare {
    * Returns the next turn of the event loop if the slice is spent. After that turn, the caller must take one step
    * without asking again, because another caller may spend every slice.
    */
-  turnIfDue(): Promise<void> | undefined {
-    const { clock, timers } = this.#runtime;
-    const askedMs = clock.monotonicMs();
+  turnIfDue(askedMs = this.#runtime.clock.monotonicMs()): Promise<void> | undefined {
     if (askedMs < this.#untilMs) return undefined;
+    const { clock, timers } = this.#runtime;
     this.#turn ??= new Promise((resolve) => {
       timers.nextTurn(() => {
         const nowMs = clock.monotonicMs();

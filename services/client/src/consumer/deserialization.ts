@@ -3,6 +3,7 @@ import { ConfigError } from '../errors.ts';
 import type { ClientLogger } from '../logger.ts';
 import type { AsyncDeserializer } from '../serialization/serde.ts';
 import { type ConsumerRecord, type Deserializers, RecordDeserializationError } from './consumer-record.ts';
+import { type Content, ConsumerRecord as ReadRecord } from './read-record.ts';
 
 /**
  * Determines how a record is handled if its key or value cannot be deserialized:
@@ -40,7 +41,6 @@ export interface RecordBytes {
   readonly value: Buffer | null;
 }
 
-type Content = Pick<ConsumerRecord, 'key' | 'value' | 'headers'>;
 type Applied<K, V> = ReturnType<Deserializers<K, V>['apply']>;
 
 /** Applies the application's deserializers, and its policy when they fail. */
@@ -51,11 +51,7 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
   readonly #logger: ClientLogger;
   readonly #name: { readonly clientId: string; readonly groupId: string };
   readonly counters: DeserializationCounters = { skippedRecords: 0, rawRecords: 0 };
-  /**
-   * The bytes of the records returned since `keepBytes`. They are kept as long as the application references the
-   * records.
-   */
-  #bytes: WeakMap<object, Content> | undefined;
+  #keepsBytes = false;
 
   constructor(
     parts: { readonly key?: AsyncDeserializer<K> | undefined; readonly value?: AsyncDeserializer<V> | undefined },
@@ -76,13 +72,13 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
 
   /** Makes `bytesOf` return the original bytes of all records from now on. Returns whether that is a change. */
   keepBytes(): boolean {
-    if (this.#bytes !== undefined || (this.#key ?? this.#value) === undefined) return false;
-    this.#bytes = new WeakMap();
+    if (this.#keepsBytes || (this.#key ?? this.#value) === undefined) return false;
+    this.#keepsBytes = true;
     return true;
   }
 
   bytesOf(record: object): RecordBytes | undefined {
-    return this.#bytes?.get(record);
+    return ReadRecord.originalOf(record);
   }
 
   /**
@@ -91,7 +87,7 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
    */
   preserve(record: ConsumerRecord<K, V>): () => Promise<ConsumerRecord<K, V>> {
     const fields = { ...record };
-    const kept = this.#bytes?.get(record);
+    const kept = ReadRecord.originalOf(record);
     const original = kept ?? copied(record as Content);
     return async () => {
       const raw = { ...fields, ...copied(original) };
@@ -106,15 +102,15 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
           this.#logger.warn({ err: error, offset: String(raw.offset) }, `could not restore the ${part} of a record`);
         }
       }
-      const restored = Object.isFrozen(record) ? Object.create(Object.getPrototypeOf(record)) : record;
-      if (kept !== undefined) this.#bytes?.set(restored, original);
-      return Object.assign(restored, raw, content);
+      const restored = Object.isFrozen(record) ? blankRecord() : record;
+      ReadRecord.keep(restored, kept);
+      return Object.assign(restored, raw, content) as ConsumerRecord<K, V>;
     };
   }
 
   apply(raw: ConsumerRecord): Applied<K, V> {
     if (this.#key === undefined && this.#value === undefined) return raw as unknown as ConsumerRecord<K, V>;
-    this.#bytes?.set(raw, copied(raw));
+    if (this.#keepsBytes) ReadRecord.keep(raw, copied(raw));
     let key: unknown;
     try {
       key = deserialized(this.#key, raw, 'key');
@@ -160,7 +156,7 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
       record: raw,
     });
     // The error handler may change its record, for example to forward it.
-    const unchanged = Object.assign(Object.create(Object.getPrototypeOf(raw)), raw, { error });
+    const unchanged = Object.assign(blankRecord(), raw, { error }) as unknown as ConsumerRecord<K, V>;
     const result = typeof this.#onError === 'function' ? this.#onError(error) : this.#onError;
     if (!isThenable(result)) return this.#follow(result, error, unchanged);
     return Promise.resolve(result).then((awaited) => this.#follow(awaited, error, unchanged));
@@ -185,6 +181,11 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
     this.#logger.warn({ ...fields, ...this.counters }, `skipped a record that cannot be deserialized${reason}`);
     return undefined;
   }
+}
+
+function blankRecord(): object {
+  const content = { offset: 0, timestampMs: 0, key: null, value: null, headers: [] };
+  return new ReadRecord({ topic: '', partition: 0 }, content, { timestampType: 'CreateTime', partitionLeaderEpoch: 0 });
 }
 
 function copied({ key, value, headers }: Content): Content {

@@ -146,8 +146,9 @@ export class PollLoop<K, V> {
    */
   beforeRecord(): Promise<void> | undefined {
     const group = this.#parts.group();
-    group?.onActive();
-    return group?.needsPoll ? this.serveGroup(group) : this.#share.turnIfDue();
+    const nowMs = this.#parts.cluster.nowMs();
+    group?.onActive(nowMs);
+    return group?.needsPoll ? this.serveGroup(group) : this.#share.turnIfDue(nowMs);
   }
 
   /** Runs a poll that returns no records. */

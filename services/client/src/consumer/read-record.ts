@@ -3,6 +3,8 @@ import { jsonOf } from '../json.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import type { ConsumedHeader, ConsumerRecord as Record } from './consumer-record.ts';
 
+export type Content = Pick<Record, 'key' | 'value' | 'headers'>;
+
 /** A record as it was read. The class name is that of the public type, so that printed records show it. */
 export class ConsumerRecord implements Record {
   readonly topic: string;
@@ -14,6 +16,17 @@ export class ConsumerRecord implements Record {
   readonly value: Buffer | null;
   readonly headers: readonly ConsumedHeader[];
   readonly leaderEpoch: number;
+  /** A private field is hidden from the application, and costs much less than an entry in a `WeakMap`. */
+  #original: Content | undefined;
+
+  /** Returns the bytes that were kept before the record was deserialized. */
+  static originalOf(record: object): Content | undefined {
+    return #original in record ? record.#original : undefined;
+  }
+
+  static keep(record: object, original: Content | undefined): void {
+    if (#original in record) record.#original = original;
+  }
 
   constructor(
     { topic, partition }: TopicPartition,

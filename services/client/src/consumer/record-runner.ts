@@ -111,6 +111,8 @@ export interface RunnerParts<K, V> {
  * revoked quickly.
  */
 const waitingPerHandler = 16;
+/** A poll costs more than a quick handler, so it waits until this many places are free. */
+const refillMin = 12;
 
 /**
  * How long `close` and `unsubscribe` wait for the handler that has called them. If that handler awaits the call, each
@@ -187,11 +189,11 @@ export class RecordRunner<K, V> {
 
   /** Whether all polled records are processed. */
   get isDone(): boolean {
-    return this.#queuedCount === 0;
+    return this.#waitingCount + this.#running.size === 0;
   }
 
-  get #queuedCount(): number {
-    return this.#waitingCount + this.#running.size;
+  get #room(): number {
+    return Math.max(0, this.#concurrency * waitingPerHandler - this.#waitingCount - this.#running.size);
   }
 
   get #isEnding(): boolean {
@@ -240,12 +242,12 @@ export class RecordRunner<K, V> {
   }
 
   async #dispatch(): Promise<void> {
-    const queuedMax = this.#concurrency * waitingPerHandler;
-    const hasRoom = (): boolean => this.#queuedCount <= queuedMax / 2;
-    while (!this.#isEnding) {
-      const room = Math.max(0, queuedMax - this.#queuedCount);
+    for (let wasFull = false; !this.#isEnding; ) {
+      // After a wait that has timed out, even the last few places are used.
+      const max: number = wasFull || this.#room >= refillMin ? this.#room : 0;
+      wasFull = max === 0;
       try {
-        await this.#parts.poll(room, () => this.#isEnding || (room === 0 && hasRoom()), this.#stop.signal);
+        await this.#parts.poll(max, () => this.#isEnding || (max === 0 && this.#room >= refillMin), this.#stop.signal);
       } catch (error) {
         if (this.#stop.signal.aborted || this.#parts.isClosed()) return;
         // The records that precede the error of a partition are handled first.
@@ -339,7 +341,7 @@ export class RecordRunner<K, V> {
     this.#continue(lane);
     this.#start();
     this.#notify();
-    this.#parts.wakePoll();
+    if (this.#isEnding || this.#room >= refillMin) this.#parts.wakePoll();
   }
 
   /** Returns true when the record is processed, false when the run ended or the partition was steered first. */

@@ -259,14 +259,14 @@ export class ConsumerGroup {
   }
 
   /** Called when the application polls or takes the next record of an iteration. */
-  onActive(): void {
-    this.#lastPollMs = this.#cluster.nowMs();
-    this.checkSession();
+  onActive(nowMs: number): void {
+    this.#lastPollMs = nowMs;
   }
 
   /** Called when a poll starts. Previously returned records now count as processed. */
   enterPoll(): void {
-    this.onActive();
+    this.onActive(this.#cluster.nowMs());
+    this.checkSession();
     this.commitIfDue();
     if (this.#host.awaitingCommitted().length > 0) this.loadCommitted();
     this.#gate.open();
