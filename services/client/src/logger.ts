@@ -1,5 +1,5 @@
 import { KafkaError } from './errors.ts';
-import { textOf } from './thrown.ts';
+import { catchIfPromise, textOf } from './thrown.ts';
 
 /** Receives the SDK's log messages. Loggers of pino and `@naru/observability` can be passed directly. */
 export interface ClientLogger {
@@ -33,13 +33,32 @@ export const standardErrorLogger: ClientLogger = {
 export function loggerOf(logger: ClientLogger | false | undefined, isRealWorld: boolean): ClientLogger {
   if (logger === false) return silentLogger;
   if (logger === undefined) return isRealWorld ? standardErrorLogger : silentLogger;
-  if ((logger as unknown) !== console) return logger;
+  if ((logger as unknown) !== console) return guarded(logger);
   return {
     debug: (fields, message) => console.debug(lineOf('DEBUG', fields, message)),
     info: (fields, message) => console.info(lineOf('INFO', fields, message)),
     warn: standardErrorLogger.warn,
     error: standardErrorLogger.error,
   };
+}
+
+/** The SDK logs in the middle of its steps, so an error of the application's logger must not reach it. */
+function guarded(logger: ClientLogger): ClientLogger {
+  let hasFailed = false;
+  const onError = (err: unknown): void => {
+    if (!hasFailed) standardErrorLogger.error({ err }, 'the logger has failed, so messages may be missing');
+    hasFailed = true;
+  };
+  const at =
+    (level: keyof ClientLogger) =>
+    (fields: object, message: string): void => {
+      try {
+        catchIfPromise(logger[level](fields, message), onError);
+      } catch (error) {
+        onError(error);
+      }
+    };
+  return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
 }
 
 /** Returns one line with the message, its cause and the other fields. */

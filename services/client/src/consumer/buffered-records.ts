@@ -75,7 +75,7 @@ export class BufferedRecords<K, V> {
       else this.isInterrupted = outcome || (untilMs !== undefined && this.#parts.runtime.clock.monotonicMs() > untilMs);
       isMore = !this.isInterrupted && decoded.length === count && count < max;
     }
-    return decoded.splice(0, max);
+    return state.decoded.splice(0, max);
   }
 
   /**
@@ -117,10 +117,12 @@ function decode<K, V>(
     if (data === undefined) return false;
     const before = into.length;
     const { remainingBytes } = data;
+    state.isInDeserializer = true;
     const outcome = data.read(into, max - into.length, budget);
+    state.isInDeserializer = false;
     // A deserializer or its error handler may have discarded the data with a seek.
-    if (state.buffered[0] === data)
-      state.countBuffered((outcome === 'done' ? 0 : data.remainingBytes) - remainingBytes);
+    if (state.buffered[0] !== data) return true;
+    state.countBuffered((outcome === 'done' ? 0 : data.remainingBytes) - remainingBytes);
     if (outcome instanceof Promise) return outcome;
     if (outcome === 'more') return into.length < max;
     if (outcome !== 'done') state.failAtReadOffset(outcome);

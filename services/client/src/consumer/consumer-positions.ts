@@ -48,7 +48,10 @@ export class ConsumerPositions<K, V> {
     const target = Number(offset);
     if (!Number.isSafeInteger(target) || target < 0)
       throw new IllegalStateError(`${offset} is not an offset`, partition);
-    this.#beforeMove(partition).seek(target);
+    const state = this.#partitions.get(partition);
+    // Deserializers run ahead of the handlers, so skipping a record there must not discard the records before it.
+    if (state.isInDeserializer && state.hasPosition && target >= state.readOffset) state.advanceTo(target, -1);
+    else this.#beforeMove(partition).seek(target);
     this.#fetcher.wake();
   }
 

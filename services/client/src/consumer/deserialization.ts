@@ -2,6 +2,7 @@ import { channels } from '../diagnostics/channels.ts';
 import { ConfigError } from '../errors.ts';
 import type { ClientLogger } from '../logger.ts';
 import type { AsyncDeserializer } from '../serialization/serde.ts';
+import { messageOf } from '../thrown.ts';
 import { type ConsumerRecord, type Deserializers, RecordDeserializationError } from './consumer-record.ts';
 import { type Content, ConsumerRecord as ReadRecord } from './read-record.ts';
 
@@ -42,6 +43,13 @@ export interface RecordBytes {
 }
 
 type Applied<K, V> = ReturnType<Deserializers<K, V>['apply']>;
+
+const keysOfRawRecords = new WeakMap<RecordDeserializationError, unknown>();
+
+/** A record that is returned as bytes because of its value keeps its place among the records of its key. */
+export function orderingKey({ key, error }: ConsumerRecord<unknown, unknown>): unknown {
+  return error !== undefined && keysOfRawRecords.has(error) ? keysOfRawRecords.get(error) : key;
+}
 
 /** Applies the application's deserializers, and its policy when they fail. */
 export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
@@ -129,12 +137,12 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
     try {
       value = deserialized(this.#value, raw, 'value');
     } catch (error) {
-      return this.#failed(raw, 'value', error);
+      return this.#failed(raw, 'value', error, key);
     }
     if (!isThenable(value)) return this.#completed(raw, key, value);
     return Promise.resolve(value).then(
       (awaited) => this.#completed(raw, key, awaited),
-      (error: unknown) => this.#failed(raw, 'value', error),
+      (error: unknown) => this.#failed(raw, 'value', error, key),
     );
   }
 
@@ -143,9 +151,9 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
     return Object.assign(raw as ConsumerRecord<never, never>, { key, value }) as ConsumerRecord<K, V>;
   }
 
-  #failed(raw: ConsumerRecord, part: 'key' | 'value', cause: unknown): Applied<K, V> {
+  #failed(raw: ConsumerRecord, part: 'key' | 'value', cause: unknown, key?: unknown): Applied<K, V> {
     const { topic, partition, offset } = raw;
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     const message = `the ${part} of the record at offset ${offset} of ${topic}-${partition} cannot be deserialized: ${reason}`;
     const error = new RecordDeserializationError(message, {
       topic,
@@ -157,6 +165,7 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
     });
     // The error handler may change its record, for example to forward it.
     const unchanged = Object.assign(blankRecord(), raw, { error }) as unknown as ConsumerRecord<K, V>;
+    if (key !== undefined) keysOfRawRecords.set(error, key);
     const result = typeof this.#onError === 'function' ? this.#onError(error) : this.#onError;
     if (!isThenable(result)) return this.#follow(result, error, unchanged);
     return Promise.resolve(result).then((awaited) => this.#follow(awaited, error, unchanged));

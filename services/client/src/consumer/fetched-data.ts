@@ -10,6 +10,7 @@ import {
   readBatchHeader,
 } from '@naru/record';
 import { CorruptRecordError, KafkaError } from '../errors.ts';
+import { messageOf } from '../thrown.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { type ConsumerRecord, type Deserializers, RecordDeserializationError } from './consumer-record.ts';
 import { ConsumerRecord as ReadRecord } from './read-record.ts';
@@ -20,6 +21,7 @@ export const skippedRecordsMax = 1_000;
 /** The partition that is read, with the offset of the next record to decode. */
 export interface ReadPosition extends TopicPartition {
   readonly readOffset: number;
+  readonly generation?: number;
   advanceTo(offset: number, leaderEpoch: number): void;
 }
 
@@ -88,6 +90,7 @@ export class FetchedData<K, V> {
    */
   read(into: ConsumerRecord<K, V>[], max: number, budget?: DecodeBudget): ReadOutcome {
     const partition = this.#partition;
+    const { generation } = partition;
     const end = into.length + max;
     let skippedCount = 0;
     try {
@@ -111,11 +114,13 @@ export class FetchedData<K, V> {
           if (into.length >= end) return 'more';
           const record = this.#recordAt(reader);
           if (record instanceof Promise) return this.#settle(record);
+          if (partition.generation !== generation) return 'more';
           if (record === undefined) skippedCount++;
           else into.push(record);
           partition.advanceTo(reader.offset + 1, reader.header.partitionLeaderEpoch);
         }
         this.#isRecordPending = false;
+        this.#settled = undefined;
       }
       return 'more';
     } catch (error) {
@@ -163,10 +168,8 @@ export class FetchedData<K, V> {
   }
 
   #recordAt(reader: RecordReader): ReturnType<Deserializers<K, V>['apply']> {
-    const settled = this.#settled;
-    if (settled === undefined) return this.#deserializers.apply(new ReadRecord(this.#partition, reader, reader.header));
-    this.#settled = undefined;
-    return settled();
+    if (this.#settled !== undefined) return this.#settled();
+    return this.#deserializers.apply(new ReadRecord(this.#partition, reader, reader.header));
   }
 
   async #settle(pending: Promise<ConsumerRecord<K, V> | undefined>): Promise<void> {
@@ -184,7 +187,7 @@ export class FetchedData<K, V> {
     const { topic, partition, readOffset } = this.#partition;
     if (error instanceof KafkaError) return error;
     const offset = this.#isRecordPending ? (this.#reader?.offset ?? readOffset) : readOffset;
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     const context = { topic, partition, cause: error };
     if (error instanceof RecordError && error.code === 'corrupt') {
       return new CorruptRecordError(

@@ -88,3 +88,21 @@ test.each([
     expect([scene.committed, consumer.counters.skippedRecords, logged]).toEqual([committed, skipped, skipped]);
   }),
 );
+
+test.each([
+  ['forwards', 6, [0, 1, 2, 6, 7]],
+  ['backwards', 0, [0, 1, 2, 3, 4]],
+])('an error handler that seeks %s discards no earlier record', (_, target, first) =>
+  play(async (scene) => {
+    let failures = 0;
+    const deserialize = (bytes: Buffer) => String(bytes) === '{"n":3}' && failures++ === 0 && expect.unreachable();
+    const onDeserializationError = async (error: { topic: string; partition: number }) => {
+      consumer.seek(error, target);
+      return 'skip' as const;
+    };
+    const consumer = scene.consumer({ value: { deserialize }, onDeserializationError });
+    const seen: number[] = [];
+    await consumer.run({}, ({ offset }) => seen.push(Number(offset)) === 5 && void consumer.close());
+    expect(seen).toEqual(first);
+  }),
+);

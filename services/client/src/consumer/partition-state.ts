@@ -40,6 +40,8 @@ export class PartitionState<K, V> {
   decoded: ConsumerRecord<K, V>[] = [];
   /** An asynchronous deserializer is working on the record at `readOffset`. */
   isDecoding = false;
+  /** The current call of the application comes from a deserializer or its error handler. */
+  isInDeserializer = false;
   /**
    * No record from this offset up to the position was returned or passed by a seek. That range holds only transaction
    * markers, aborted records, skipped records and gaps.

@@ -9,6 +9,7 @@ import type { Transaction } from '../producer/transactions/transaction.ts';
 import { partitionKey } from '../topic-partition.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
 import type { DeliveryGate } from './delivery-gate.ts';
+import { orderingKey } from './deserialization.ts';
 import { until } from './groups/processed-commits.ts';
 import { OpenRecords } from './open-records.ts';
 import type { PartitionState } from './partition-state.ts';
@@ -268,7 +269,10 @@ export class RecordRunner<K, V> {
       this.#partitions.set(state, work);
     }
     if (work.stopped.signal.aborted) work.stopped = new AbortController();
-    const key = this.#options.orderBy === 'key' ? `${work.name}/${keyText(open.waiting?.key)}` : work.name;
+    const key =
+      this.#options.orderBy === 'key'
+        ? `${work.name}/${keyText(open.waiting && orderingKey(open.waiting))}`
+        : work.name;
     let lane = this.#lanes.get(key);
     if (lane === undefined) {
       lane = { key, waiting: [] };

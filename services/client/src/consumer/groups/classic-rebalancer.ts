@@ -2,6 +2,7 @@ import { decodeAssignment, encodeSubscription } from '@naru/kafka-protocol';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { CoordinatorLink } from '../../cluster/coordinator-link.ts';
 import type { ConsumerConfig } from '../../config.ts';
+import { catchIfPromise } from '../../thrown.ts';
 import type { TopicPartition } from '../../topic-partition.ts';
 import type { ClassicProtocol } from './application-member.ts';
 import type { GroupAssignor, RebalanceProtocol } from './assignors/assignor.ts';
@@ -112,7 +113,10 @@ export class ClassicRebalancer implements Rebalancer {
     const { generation } = this.membership.identity;
     const chosen = [...this.#assignors, this.#predecessor].find((one) => one?.name === outcome.protocolName);
     this.#protocol = outcome.protocolName === this.#predecessor?.name ? 'eager' : protocolOf(this.#assignors);
-    chosen?.onAssignment?.({ partitions, userData, generation, isLeader: outcome.isLeader });
+    const assignment = { partitions: structuredClone(partitions), userData, generation, isLeader: outcome.isLeader };
+    catchIfPromise(chosen?.onAssignment?.(assignment), (err) =>
+      this.#cluster.logger.error({ err }, 'onAssignment failed'),
+    );
     const revoked = without(host.assignment(), partitions);
     await handover.revoke(revoked);
     await handover.assign(() => {
@@ -141,7 +145,7 @@ export class ClassicRebalancer implements Rebalancer {
     if (this.#predecessor !== undefined && host.assignment().length === 0) offered.push(this.#predecessor);
     const protocols = offered.map((assignor) => ({
       name: assignor.name,
-      metadata: encodeSubscription({ ...subscription, userData: assignor.userData?.(state) ?? null }),
+      metadata: encodeSubscription({ ...subscription, userData: assignor.userData?.(structuredClone(state)) ?? null }),
     }));
     return {
       protocols,

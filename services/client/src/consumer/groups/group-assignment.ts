@@ -58,7 +58,7 @@ export async function assignGroup(
   if (assignor === undefined) throw new InconsistentGroupProtocolError(`the group chose an assignor '${protocolName}'`);
   const members = joined.map((member) => memberOf(member, parts.logger));
   const assigned = await assignor.assign(await parts.count(topicsOf(members)), members);
-  return members.map(({ memberId }) => {
+  return joined.map(({ memberId }) => {
     const given = assigned.get(memberId) ?? [];
     return {
       memberId,
