@@ -6,6 +6,7 @@ import { checkPartitions } from '../usage.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
 import type { ConsumerLifecycle } from './consumer-lifecycle.ts';
 import type { OffsetAtTime, PartitionLag, PartitionOffset, PollOptions } from './consumer-options.ts';
+import { RecordDeserializationError } from './consumer-record.ts';
 import type { Fetcher } from './fetcher.ts';
 import type { ConsumerGroup } from './groups/consumer-group.ts';
 import {
@@ -50,7 +51,8 @@ export class ConsumerPositions<K, V> {
       throw new IllegalStateError(`${offset} is not an offset`, partition);
     const state = this.#partitions.get(partition);
     // Deserializers run ahead of the handlers, so skipping a record there must not discard the records before it.
-    if (state.isInDeserializer && state.hasPosition && target >= state.readOffset) state.advanceTo(target, -1);
+    const isAhead = state.isInDeserializer || (state.isDecoding && partition instanceof RecordDeserializationError);
+    if (isAhead && state.hasPosition && target >= state.readOffset) state.advanceTo(target, -1);
     else this.#beforeMove(partition).seek(target);
     this.#fetcher.wake();
   }

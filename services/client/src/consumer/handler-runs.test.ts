@@ -91,12 +91,14 @@ test.each([
 
 test.each([
   ['forwards', 6, [0, 1, 2, 6, 7]],
+  ['later', 6, [0, 1, 2, 6, 7]],
   ['backwards', 0, [0, 1, 2, 3, 4]],
-])('an error handler that seeks %s discards no earlier record', (_, target, first) =>
+])('an error handler that seeks %s discards no earlier record', (how, target, first) =>
   play(async (scene) => {
     let failures = 0;
     const deserialize = (bytes: Buffer) => String(bytes) === '{"n":3}' && failures++ === 0 && expect.unreachable();
     const onDeserializationError = async (error: { topic: string; partition: number }) => {
+      if (how === 'later') await null;
       consumer.seek(error, target);
       return 'skip' as const;
     };
