@@ -66,8 +66,8 @@ export const workerMutants: readonly Mutant[] = [
   {
     name: 'start-jobs-without-a-turn',
     file: `${worker}job-queue.ts`,
-    line: 'if (nowMs - this.#busySinceMs >= turnMs) {',
-    wrong: 'if (false) {',
+    line: 'if (!isOwnTurn && this.#awaitsTurn()) return;',
+    wrong: '',
     guard: 'worker',
     test: applications,
   },

@@ -1,15 +1,16 @@
 import type { Runtime } from '@naru/runtime';
 import { type KafkaError, SendManyError } from '../errors.ts';
+import { EventLoopShare } from '../event-loop-share.ts';
 import type { ProducerRecord, RecordMetadata } from './producer-record.ts';
 import type { SendCallback } from './send-callback.ts';
 import type { SendCall } from './waiting-send.ts';
 
-/** An iterator is read for this long before the event loop gets a turn. */
-const turnMs = 4;
+/** Reading the clock for every record of an iterator would slow it down. */
+const recordsPerCheck = 4;
 
 /** The functions of a producer that `sendMany` and the stream need. */
 export interface ListSender<K, V> {
-  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
+  readonly runtime: Runtime;
   send(record: ProducerRecord<K, V>, callback: SendCallback, list?: SendCall): boolean;
   ready(topic: string): Promise<void>;
   /** Whether the metadata contains the topic. */
@@ -27,7 +28,7 @@ export async function sendMany<K, V>(
   const sends = new ListSends(producer);
   if (Array.isArray(records) || records instanceof Set) sends.sendAll([...records]);
   else if (Symbol.asyncIterator in Object(records)) {
-    sends.beginTurn();
+    sends.shareEventLoop();
     for await (const record of records) {
       const pause = sends.send(record);
       if (pause !== undefined) await pause;
@@ -53,10 +54,10 @@ class ListSends<K, V> {
    */
   readonly #missing = new Map<string, KafkaError>();
   /**
-   * When the event loop is due. A synchronous iterator has no such time before its first wait, because it is then read
-   * during the call, and programs rely on that when they reuse its source.
+   * Undefined until a synchronous iterator first has to wait. So far, it is read during the call, and programs rely on
+   * that when they reuse its source.
    */
-  #yieldAtMs: number | undefined;
+  #eventLoop: EventLoopShare | undefined;
   #settledCount = 0;
   #onSettled: (() => void) | undefined;
 
@@ -73,8 +74,8 @@ class ListSends<K, V> {
     list.atMs = clock.monotonicMs();
   }
 
-  beginTurn(): void {
-    this.#yieldAtMs = this.#producer.runtime.clock.monotonicMs() + turnMs;
+  shareEventLoop(): void {
+    this.#eventLoop ??= EventLoopShare.of(this.#producer.runtime);
   }
 
   /** Returns a promise if the next record must wait. */
@@ -90,9 +91,7 @@ class ListSends<K, V> {
   }
 
   #yieldIfDue(): Promise<void> | undefined {
-    const { clock, timers } = this.#producer.runtime;
-    if (this.#yieldAtMs === undefined || clock.monotonicMs() < this.#yieldAtMs) return undefined;
-    return new Promise<void>((resolve) => timers.nextTurn(resolve)).then(() => this.beginTurn());
+    return this.#produced.length % recordsPerCheck === 0 ? this.#eventLoop?.turnIfDue() : undefined;
   }
 
   /** The callback must not refer to the record, which would then survive garbage collections until its response. */
@@ -106,7 +105,7 @@ class ListSends<K, V> {
 
   async #awaitRoom(topic: string, index: number): Promise<void> {
     await this.#producer.ready(topic);
-    this.beginTurn();
+    this.shareEventLoop();
     if (this.#producer.isTopicKnown(topic)) return;
     const failure = this.#failures.findLast((each) => each.index === index);
     if (failure !== undefined) this.#missing.set(topic, failure.error);

@@ -1,6 +1,7 @@
 import { ackTypes } from '@naru/rpc';
 import { Fifo } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
+import { EventLoopShare } from '../event-loop-share.ts';
 import { CrashIsolation, type Neighbour } from './crash-isolation.ts';
 import type { Job } from './job.ts';
 import type { OutageDetector } from './outage-detector.ts';
@@ -14,8 +15,6 @@ const soonMs = 100;
 const waitingMsMax = 250;
 /** A worker acquires at most one record ahead for each handler, or this many if that is more. */
 const aheadMin = 16;
-/** Jobs are started for this long before the event loop gets a turn. */
-const turnMs = 5;
 
 interface QueueParts {
   readonly cluster: Cluster;
@@ -42,12 +41,13 @@ export class JobQueue implements Neighbour {
   #suspect: Job | undefined;
   /** An estimate of a job's duration, which rises at once and falls slowly. */
   #jobMs: number | undefined;
-  /** When the first job since `onTurn` has started. */
-  #busySinceMs: number | undefined;
+  readonly #eventLoop: EventLoopShare;
+  #turn: Promise<void> | undefined;
   #isClosing = false;
 
   constructor(parts: QueueParts) {
     this.#parts = parts;
+    this.#eventLoop = EventLoopShare.of(parts.cluster.runtime);
     this.#isolation = CrashIsolation.of(parts.cluster.runtime);
     this.#isolation.neighbours.add(this);
     parts.cluster.closing.addEventListener('abort', () => this.#isolation.neighbours.delete(this));
@@ -106,17 +106,11 @@ export class JobQueue implements Neighbour {
     this.advance(sinceMs);
   }
 
-  /** Called in the turn of the event loop that follows `wake`. */
-  onTurn(nowMs: number): void {
-    this.#busySinceMs = undefined;
-    this.advance(nowMs);
-  }
-
   /** Starts the waiting jobs that may start, and returns those that should not wait any longer. */
-  advance(calledMs: number): void {
+  advance(calledMs: number, hasWaited = false): void {
     const { cluster, stallLimit } = this.#parts;
     // After a handler that has blocked the event loop, the waiting records may have lost their locks.
-    for (let nowMs = calledMs; ; nowMs = cluster.nowMs()) {
+    for (let nowMs = calledMs, isOwnTurn = hasWaited; ; nowMs = cluster.nowMs(), isOwnTurn = false) {
       this.#isolation.advance(nowMs);
       const next = this.#waiting.first;
       if (next === undefined) return;
@@ -128,11 +122,7 @@ export class JobQueue implements Neighbour {
         : this.#isClosing && !mayStart;
       if (shouldReturn) this.#returnWaiting();
       if (shouldReturn || !mayStart || this.runningCount >= stallLimit.concurrency) return;
-      this.#busySinceMs ??= nowMs;
-      if (nowMs - this.#busySinceMs >= turnMs) {
-        this.wake();
-        return;
-      }
+      if (!isOwnTurn && this.#awaitsTurn()) return;
       this.#waiting.shift();
       if (!next.job.isEnded) this.#start(next.job, isAlone, nowMs);
     }
@@ -145,6 +135,16 @@ export class JobQueue implements Neighbour {
   /** Kafka's protocol counts every acquisition as a delivery, so the worker keeps whatever it has acquired. */
   get #canReturn(): boolean {
     return this.#parts.cluster.connections.protocol !== 'kafka';
+  }
+
+  /** If the event loop is due, the next job starts after its turn. */
+  #awaitsTurn(): boolean {
+    this.#turn ??= this.#eventLoop.turnIfDue()?.then(() => {
+      this.#turn = undefined;
+      this.advance(this.#parts.cluster.nowMs(), true);
+      this.wake();
+    });
+    return this.#turn !== undefined;
   }
 
   #returnWaiting(): void {

@@ -219,7 +219,7 @@ export class Worker<K = Buffer, V = Buffer> {
       const nowMs = this.#parts.cluster.nowMs();
       this.#isAwake = false;
       if (nowMs >= this.#tickedMs + tickMs) this.#tick(nowMs);
-      this.#queue.onTurn(nowMs);
+      this.#queue.advance(nowMs);
       if (this.#closeByMs !== undefined) this.#continueClose(nowMs, this.#closeByMs);
       this.#leaders.send(this.#queue);
       this.#alarm.by(this.#tickedMs + tickMs);
