@@ -10,7 +10,7 @@ export const producerMutants: readonly Mutant[] = [
     file: `${producer}waiting-send.ts`,
     line: 'if (!this.#lastLargeValue?.equals(value)) this.#lastLargeValue = Buffer.from(value);',
     wrong: 'if (!this.#lastLargeValue?.equals(value)) this.#lastLargeValue = value as Buffer;',
-    guard: 'send',
+    guard: 'row 120',
     test,
   },
   {
@@ -18,7 +18,7 @@ export const producerMutants: readonly Mutant[] = [
     file: `${producer}send-many.ts`,
     line: 'if (Array.isArray(records) || records instanceof Set) sends.sendAll([...records]);',
     wrong: 'if (false) sends.sendAll([...records]);',
-    guard: 'send',
+    guard: 'row 120',
     test,
   },
   {
@@ -26,7 +26,7 @@ export const producerMutants: readonly Mutant[] = [
     file: `${producer}send-queues.ts`,
     line: 'if (send.call.isList) sends.advancedMs = this.#cluster.nowMs();',
     wrong: '',
-    guard: 'send',
+    guard: 'row 120',
     test,
   },
   {
@@ -34,7 +34,7 @@ export const producerMutants: readonly Mutant[] = [
     file: `${producer}send-queues.ts`,
     line: 'while (hasMemory && this.#starved.size === 1 && this.#starved.has(sends)) hasMemory = this.#advanceFirst(sends);',
     wrong: 'while (hasMemory && this.#starved.has(sends)) hasMemory = this.#advanceFirst(sends);',
-    guard: 'send',
+    guard: 'row 120',
     test,
   },
   {
@@ -42,15 +42,15 @@ export const producerMutants: readonly Mutant[] = [
     file: `${producer}send-queues.ts`,
     line: 'if (send.isWaiting) this.#notify(sends.take()?.callback, asSendError(error, send.topic));',
     wrong: 'if (send.isWaiting) this.#fail(sends, asSendError(error, send.topic));',
-    guard: 'send',
+    guard: 'row 120',
     test,
   },
   {
     name: 'let-a-callback-end-its-batch',
     file: `${producer}send-callback.ts`,
-    line: 'onError(thrown);',
+    line: 'onError(thrown, error);',
     wrong: 'throw thrown;',
-    guard: 'send',
+    guard: 'row 120',
     test,
   },
   {
@@ -58,7 +58,15 @@ export const producerMutants: readonly Mutant[] = [
     file: `${producer}record-encoder.ts`,
     line: 'const entries = Symbol.iterator in headers ? [...headers] : Object.entries(headers);',
     wrong: 'const entries = false ? [...headers] : Object.entries(headers);',
-    guard: 'send',
+    guard: 'row 120',
+    test,
+  },
+  {
+    name: 'report-an-aborted-transaction-as-committed',
+    file: `${producer}transactions/run-transaction.ts`,
+    line: 'if (transaction.isActive() || !transaction.isEndRequested) await transaction.commit();',
+    wrong: 'if (transaction.isActive()) await transaction.commit();',
+    guard: 'row 120',
     test,
   },
 ];

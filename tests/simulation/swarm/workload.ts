@@ -150,8 +150,13 @@ export class Workload {
         producer.send({ ...to, value: Buffer.from(send.payload) }, (error, metadata) => {
           open--;
           this.#open--;
-          if (error === null) this.#history.acked(send, Number(metadata?.offset), sim.nowMs);
-          else this.#history.failed(send, error.outcome === 'definite', error.message, sim.nowMs);
+          try {
+            if (error === null) this.#history.acked(send, Number(metadata?.offset), sim.nowMs);
+            else this.#history.failed(send, error.outcome === 'definite', error.message, sim.nowMs);
+          } catch (violation) {
+            // The producer would only log an error of its callback.
+            this.failure ??= violation;
+          }
         });
       }
       const load = sim.eventCount < fullLoadEvents ? 1 : reducedLoad;

@@ -10,7 +10,7 @@ import type { SendOptions } from './producer-options.ts';
 import type { ProducerRecord, RecordMetadata } from './producer-record.ts';
 import { RecordEncoder } from './record-encoder.ts';
 import type { Notify, SendCallback } from './send-callback.ts';
-import { asSendError, type SendQueues } from './send-queues.ts';
+import { asSendError, cancelledError, type SendQueues } from './send-queues.ts';
 import type { Sender } from './sender.ts';
 import type { OpenTransaction, Transactions } from './transactions/transactions.ts';
 import { copyContent, type SendCall, type WaitingSend } from './waiting-send.ts';
@@ -72,7 +72,11 @@ export class RecordAdmission<K, V> {
       const signal = this.#ignored.usableSignal(options?.signal);
       const timeoutMs = this.#ignored.usableTimeout(options?.timeoutMs);
       this.#ignored.checkOptions(options);
-      if (signal?.aborted) return reject(signal.reason);
+      if (signal?.aborted) {
+        reject(signal.reason);
+        // A transaction must not be committed without the record.
+        return this.#transactions?.admit(transaction, reject)(cancelledError(signal), undefined);
+      }
       const topic = record?.topic;
       const timer =
         timeoutMs === undefined
@@ -98,7 +102,6 @@ export class RecordAdmission<K, V> {
     }
     const message = `the record got no metadata or buffer memory ${limit}; it was not sent`;
     const error = new TimeoutError(message, { topic, outcome: 'definite' });
-    // Through the callback, a transaction learns that it lacks a record.
     this.#queues.cancel(waiting, error);
     return error;
   }

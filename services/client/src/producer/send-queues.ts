@@ -106,8 +106,8 @@ export class SendQueues {
     const { callback } = send;
     const onAbort = (): void => {
       if (!send.isWaiting) return;
-      this.cancel(send);
       reject(signal.reason);
+      this.cancel(send, cancelledError(signal));
     };
     send.callback = (error, metadata) => {
       signal.removeEventListener('abort', onAbort);
@@ -116,12 +116,12 @@ export class SendQueues {
     signal.addEventListener('abort', onAbort, { once: true });
   }
 
-  /** Removes a send that is still waiting. Its callback is called only if there is an `error`. */
-  cancel(send: WaitingSend, error?: KafkaError): void {
+  /** Removes a send that is still waiting. Through its callback, a transaction learns that it lacks a record. */
+  cancel(send: WaitingSend, error: KafkaError): void {
     const { callback } = send;
     send.callback = undefined;
     for (const sends of this.#queues.values()) sends.dropCancelled();
-    if (error !== undefined) this.#notify(callback, error);
+    this.#notify(callback, error);
     this.#advance();
     this.onProgress();
   }
@@ -282,6 +282,10 @@ export class SendQueues {
 /** The number of partitions that the topic needs before the queue can advance. */
 function partitionsMin({ key }: WaitingSends, { topic, partition }: WaitingSend): number {
   return key === topic ? 1 : partition + 1;
+}
+
+export function cancelledError({ reason }: AbortSignal): KafkaError {
+  return new KafkaError('a send was cancelled by its signal', { cause: reason, outcome: 'definite' });
 }
 
 export function asSendError(error: unknown, topic: string): KafkaError {

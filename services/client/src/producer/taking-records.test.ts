@@ -1,7 +1,7 @@
-// What the application does after or during a send affects neither the record's content nor its place.
+// Row 120: what the application does after or during a send affects neither the record's content nor its place.
 import { batchesOf, decodeRecords } from '@naru/record';
 import { SeededRandom } from '@naru/runtime/simulated';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { ProducerOptions } from '../client.ts';
 import { ConfigError } from '../errors.ts';
 import { silentLogger } from '../logger.ts';
@@ -9,6 +9,7 @@ import { clientHost, ScriptedCluster } from '../testing/scripted-cluster.ts';
 import { ScriptedTransactions } from '../testing/scripted-transactions.ts';
 import type { Producer } from './producer.ts';
 import type { ProducerRecord } from './producer-record.ts';
+import { notifier } from './send-callback.ts';
 
 type Options = ProducerOptions<Uint8Array | string, Uint8Array | string>;
 const states = ['unknown topic', 'known topic', 'full buffer'] as const;
@@ -176,6 +177,34 @@ test('an iterator is read lazily, and shares the event loop', async () => {
   expect(blocked.ms).toBe(2);
   await cluster.run(sent);
   expect([delays.length, Math.max(...delays) < 10]).toEqual([100, true]);
+});
+
+test('a transaction succeeds only when it is committed', async () => {
+  const { cluster, producer, log } = await setUp('known topic', { transactionalId: 'shop' });
+  await cluster.run(producer.transaction((t) => void [t.sendMany(records(3)), t.commit()]));
+  expect(log.values).toEqual(numbers(3));
+  const closed = producer.transaction((t) => t.sendMany(records(3)).then(() => producer.close({ timeoutMs: 0 })));
+  await expect(cluster.run(closed)).rejects.toThrow(/ended|closed/);
+});
+
+test.each(['before', 'after'])('a signal that aborts %s a send fails its transaction', async (when) => {
+  const { cluster, producer } = await setUp('unknown topic', { transactionalId: 'shop' });
+  await cluster.run(producer.beginTransaction());
+  const stop = new AbortController();
+  if (when === 'before') stop.abort('stop');
+  const sent = producer.send({ topic: 't', value: 'v' }, { signal: stop.signal });
+  stop.abort('stop');
+  await expect(sent).rejects.toBe('stop');
+  await expect(cluster.run(producer.commitTransaction())).rejects.toThrow('cancelled by its signal');
+});
+
+test('a callback that throws the error of its send causes an uncaught exception', () => {
+  const error = new ConfigError('not sent');
+  using later = vi.spyOn(globalThis, 'queueMicrotask').mockImplementationOnce(() => {});
+  notifier(silentLogger, () => 0)((received) => {
+    throw received;
+  }, error);
+  expect(later.mock.lastCall?.[0]).toThrow(error);
 });
 
 test('headers can be a Map or Headers', async () => {

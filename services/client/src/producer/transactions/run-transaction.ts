@@ -10,7 +10,9 @@ export async function runTransaction<K, V, Result>(
 ): Promise<Result> {
   try {
     const result = await work(transaction);
-    if (transaction.isActive()) await transaction.commit();
+    if (transaction.pendingCommit !== undefined) await transaction.pendingCommit;
+    // If `close` or a fatal error has ended the transaction, the commit throws.
+    if (transaction.isActive() || !transaction.isEndRequested) await transaction.commit();
     return result;
   } catch (error) {
     if (transaction.isActive()) await abortAfter(error, transaction, logger);

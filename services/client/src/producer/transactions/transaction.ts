@@ -27,6 +27,10 @@ export interface TransactionParts<K, V> {
 export class Transaction<K = Uint8Array | string, V = Uint8Array | string> {
   /** The `transaction.timeout.ms` after which the brokers abort the transaction. */
   readonly timeoutMs: number;
+  /** Whether `commit` or `abort` has been called. @internal */
+  isEndRequested = false;
+  /** A commit that has not settled yet. @internal */
+  pendingCommit: Promise<void> | undefined;
   readonly #parts: TransactionParts<K, V>;
 
   /** @internal Created by `Producer.transaction`. */
@@ -62,11 +66,17 @@ export class Transaction<K = Uint8Array | string, V = Uint8Array | string> {
 
   /** See `Producer.commitTransaction`. Not needed in the function of `Producer.transaction`. */
   commit(): Promise<void> {
-    return this.#parts.commit();
+    this.isEndRequested = true;
+    const committed = this.#parts.commit().finally(() => {
+      if (this.pendingCommit === committed) this.pendingCommit = undefined;
+    });
+    this.pendingCommit ??= committed;
+    return committed;
   }
 
   /** See `Producer.abortTransaction`. */
   abort(): Promise<void> {
+    this.isEndRequested = true;
     return this.#parts.abort();
   }
 
