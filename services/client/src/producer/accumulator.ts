@@ -284,6 +284,11 @@ export class Accumulator {
     return expired;
   }
 
+  /** Extends the delivery timeouts by a time in which the producer itself has kept the batches from being sent. */
+  extendDeadlines(blockedMs: number): void {
+    for (const { settings } of this.incomplete) settings.deadlineMs += blockedMs;
+  }
+
   /** Removes all batches of the queue; the caller fails and releases them. */
   takeAll(queue: PartitionQueue): ProducerBatch[] {
     this.active.delete(queue);

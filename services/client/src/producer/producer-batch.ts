@@ -37,7 +37,7 @@ export interface BatchSettings {
   readonly reservedBytes: number;
   /** Monotonic milliseconds. */
   readonly createdMs: number;
-  readonly deadlineMs: number;
+  deadlineMs: number;
 }
 
 /**

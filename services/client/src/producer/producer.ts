@@ -153,6 +153,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
     return {
       runtime: this.#cluster.runtime,
       send: (record, callback, list) => this.#admission.offer(record, callback, transaction, list),
+      extendDeadlines: (blockedMs) => this.#accumulator.extendDeadlines(blockedMs),
       ready: (topic) => this.ready(topic),
       isTopicKnown: (topic) => this.#queues.isTopicKnown(topic),
     };

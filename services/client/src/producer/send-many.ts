@@ -7,11 +7,14 @@ import type { SendCall } from './waiting-send.ts';
 
 /** Reading the clock for every record of an iterator would slow it down. */
 const recordsPerCheck = 4;
+/** A shorter call is not worth a pass over all batches. */
+const longCallMs = 100;
 
 /** The functions of a producer that `sendMany` and the stream need. */
 export interface ListSender<K, V> {
   readonly runtime: Runtime;
   send(record: ProducerRecord<K, V>, callback: SendCallback, list?: SendCall): boolean;
+  extendDeadlines(blockedMs: number): void;
   ready(topic: string): Promise<void>;
   /** Whether the metadata contains the topic. */
   isTopicKnown(topic: string): boolean;
@@ -71,7 +74,9 @@ class ListSends<K, V> {
     const list = { atMs: clock.monotonicMs(), isList: true };
     for (const record of records)
       this.#producer.send(record, this.#callbackFor(this.#produced.push(undefined) - 1), list);
-    list.atMs = clock.monotonicMs();
+    const blockedMs = clock.monotonicMs() - list.atMs;
+    list.atMs += blockedMs;
+    if (blockedMs >= longCallMs) this.#producer.extendDeadlines(blockedMs);
   }
 
   shareEventLoop(): void {

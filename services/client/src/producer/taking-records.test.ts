@@ -152,12 +152,16 @@ test('an array that stops advancing fails after max.block.ms', async () => {
   await expect(cluster.run(producer.sendMany(records(3_000)), 700)).rejects.toThrow('buffer.memory was full');
 });
 
-test('the time to serialize an array does not count towards max.block.ms', async () => {
+test('the time to serialize an array does not count towards the timeouts', async () => {
   const serialize = (): null => {
     blocked.ms += 10;
     return null;
   };
-  const { cluster, producer, blocked } = await setUp('full buffer', { maxBlockMs: 500, value: { serialize } });
+  const { cluster, producer, blocked } = await setUp('full buffer', {
+    maxBlockMs: 500,
+    deliveryTimeoutMs: 1_000,
+    value: { serialize },
+  });
   cluster.onProduce = () => ({ kind: 'append', delayMs: 100 });
   expect(await cluster.run(producer.sendMany(records(300)))).toHaveLength(300);
 });
