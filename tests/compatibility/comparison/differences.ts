@@ -487,4 +487,32 @@ export const differences: readonly Difference[] = [
     wrongBecause: 'A filter saw a repetition before its original, unlike in 0.6.0 and in a plain merge by time.',
     claims: [{ probe: 'call-order', key: /.*/, before: 'in another order', after: 'as in a merge by time' }],
   },
+  {
+    since: '0.8.0',
+    kind: 'corrected result',
+    summary: '`deadLetter: null` means none, and a promise from `onDeserializationError` is awaited.',
+    wrongBecause: 'Failed records were committed without an error, a log line or a count.',
+    claims: [{ probe: 'consumers', key: /failures: .*/, before: 'committed 20', after: 'committed 0' }],
+  },
+  {
+    since: '0.8.0',
+    kind: 'corrected result',
+    summary: 'A handler of `run` that fails during a shutdown creates no dead letter.',
+    wrongBecause: 'Healthy records became dead letters, and were committed.',
+    claims: [{ probe: 'consumers', key: 'shutdown', before: 'committed 1', after: 'committed 0' }],
+  },
+  {
+    since: '0.8.0',
+    kind: 'corrected result',
+    summary: 'Options with which the SDK hung or discarded records cause a `ConfigError`.',
+    wrongBecause: 'The consumer handled no record, or skipped those for which it was told to throw.',
+    claims: [{ probe: 'consumers', key: /options: .*/, before: /idle|committed 20/, after: 'ConfigError' }],
+  },
+  {
+    since: '0.8.0',
+    kind: 'corrected result',
+    summary: 'Retries and dead letters get the original record.',
+    wrongBecause: 'They got what the failed attempt had made of it.',
+    claims: [{ probe: 'consumers', key: 'retry', before: 'changed', after: '{"n":0}' }],
+  },
 ];

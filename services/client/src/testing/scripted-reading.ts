@@ -1,6 +1,6 @@
 import { encodeBatch } from '@naru/record';
 import { sleep } from '@naru/runtime';
-import type { Client, ConsumerOptions } from '../client.ts';
+import { Client, type ConsumerOptions } from '../client.ts';
 import type { Consumer } from '../consumer/consumer.ts';
 import { silentLogger } from '../logger.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
@@ -15,7 +15,12 @@ export class ScriptedReading {
   /** Adding to it moves the client's clock without running its timers, as a synchronous call does. */
   blockedMs = 0;
 
-  static async start(count = 20): Promise<ScriptedReading> {
+  /** `Sdk` can be the `Client` of an earlier release. */
+  static async play<Result>(
+    work: (scene: ScriptedReading) => Promise<Result>,
+    count = 20,
+    Sdk = Client,
+  ): Promise<Result> {
     const groups = new ScriptedGroups();
     const cluster = await ScriptedCluster.start(1, 1, (id) => groups.services(id));
     groups.attach(cluster.simulation);
@@ -27,10 +32,10 @@ export class ScriptedReading {
     }));
     cluster.addTopic('t', 1)[0]?.append(encodeBatch({ compression: 'none', records }));
     cluster.addTopic('out', 1);
-    return new ScriptedReading(cluster, groups);
+    return cluster.run(work(new ScriptedReading(cluster, groups, Sdk)), 120_000);
   }
 
-  private constructor(cluster: ScriptedCluster, groups: ScriptedGroups) {
+  private constructor(cluster: ScriptedCluster, groups: ScriptedGroups, Sdk: typeof Client) {
     this.cluster = cluster;
     this.groups = groups;
     const { clock, timers, random, network } = cluster.clientNode.runtime;
@@ -41,7 +46,11 @@ export class ScriptedReading {
     };
     const warn = (_: object, message: string): void => void this.warnings.push(message);
     const logger = { ...silentLogger, warn, error: warn };
-    this.client = cluster.client({ logger, runtime: { clock: blocking, timers, random, network } });
+    this.client = new Sdk({
+      bootstrapServers: 'b1:9092',
+      logger,
+      runtime: { clock: blocking, timers, random, network },
+    });
   }
 
   get committed(): number | undefined {
@@ -57,10 +66,5 @@ export class ScriptedReading {
 
   sleep(ms: number): Promise<void> {
     return sleep(this.cluster.clientNode.runtime.timers, ms);
-  }
-
-  static async play(work: (scene: ScriptedReading) => Promise<void>, count?: number): Promise<void> {
-    const scene = await ScriptedReading.start(count);
-    await scene.cluster.run(work(scene), 120_000);
   }
 }
