@@ -1,4 +1,5 @@
 // Row 117: what a loop commits when it is left, restarted or given careless code.
+import { errorCodes } from '@naru/kafka-protocol';
 import { describe, expect, test } from 'vitest';
 import { ConfigError } from '../errors.ts';
 import { ScriptedReading } from '../testing/scripted-reading.ts';
@@ -128,4 +129,16 @@ test('a position that was only looked up is not committed', () =>
     expect(() => consumer.batches({ maxRecords: 0 })).toThrow(ConfigError);
     await consumer.close();
     expect(scene.committed).toBeUndefined();
+  }));
+
+test('the committed offsets are requested again after an error of a former membership', () =>
+  play(async (scene) => {
+    let fetches = 0;
+    const { groups } = scene;
+    groups.onCall = (api) => {
+      if (api !== 'offsetFetch' || fetches++ > 0) return { kind: 'serve' };
+      groups.expel([...groups.members.keys()][0] as string);
+      return { kind: 'refuse', code: errorCodes.UNKNOWN_MEMBER_ID, delayMs: 5_000 };
+    };
+    expect(await scene.consumer({ heartbeatIntervalMs: 100 }).poll(20_000)).toHaveLength(20);
   }));

@@ -19,7 +19,7 @@ type GroupApi =
  */
 export type GroupScript =
   | { readonly kind: 'serve'; readonly delayMs?: number }
-  | { readonly kind: 'refuse'; readonly code: number }
+  | { readonly kind: 'refuse'; readonly code: number; readonly delayMs?: number }
   | { readonly kind: 'serve-silently' }
   | { readonly kind: 'silence' };
 
@@ -137,7 +137,10 @@ export class ScriptedGroups {
     const failWith = (errorCode: number): Response => ({ ...emptyResponse, errorCode }) as unknown as Response;
     const never = new Promise<Response>(() => {});
     if (script.kind === 'silence') return never;
-    if (script.kind === 'refuse') return failWith(script.code);
+    if (script.kind === 'refuse') {
+      const { code, delayMs } = script;
+      return delayMs ? new Promise((resolve) => this.#after(delayMs, () => resolve(failWith(code)))) : failWith(code);
+    }
     if (api !== 'findCoordinator' && brokerId !== this.coordinatorId) return failWith(errorCodes.NOT_COORDINATOR);
     if (script.kind === 'serve' && script.delayMs !== undefined) {
       await new Promise<void>((resolve) => this.#after(script.delayMs as number, resolve));

@@ -459,8 +459,14 @@ export class ConsumerGroup {
       } catch (cause) {
         if (this.#closing.signal.aborted) return;
         const error = errorFromRpc(cause);
-        // The membership has changed with a rebalance, which loads the offsets again.
-        if (this.isSubscribed && isOfMembership(error)) return;
+        if (this.isSubscribed && error.fatal) return;
+        if (this.isSubscribed && (error instanceof CommitFailedError || error instanceof RebalanceInProgressError)) {
+          // The next assignment may have arrived already, and has then left the loading to this loop.
+          await sleep(this.#cluster.runtime.timers, this.#cluster.retryPauseMs(1), this.#closing.signal).catch(
+            () => {},
+          );
+          continue;
+        }
         this.#failure ??= error;
         this.#host.wake();
         return;
@@ -468,8 +474,4 @@ export class ConsumerGroup {
       await sleep(this.#cluster.runtime.timers, 0, this.#closing.signal).catch(() => undefined);
     }
   }
-}
-
-function isOfMembership(error: KafkaError): boolean {
-  return error instanceof CommitFailedError || error instanceof RebalanceInProgressError || error.fatal;
 }
