@@ -1,12 +1,19 @@
 import * as current from '@naru/streams';
 import { expect, test } from 'vitest';
 import { expectedOf, orderCases, outcomeOf } from './call-order.ts';
+import { countedIn, keptCount, runCases } from './outlier-runs.ts';
 import { text, World } from './simulated-world.ts';
 
 const cases = Array.from({ length: Number(process.env.NARU_ROUNDS ?? 2) }, (_, seed) => orderCases(seed)).flat();
 
 test.each(cases)('functions are called in time order: $input, $clock, $source, $sequel, seed $seed', async (given) => {
   expect(await outcomeOf(given, current)).toEqual(expectedOf(given));
+});
+
+const runs = Array.from({ length: Number(process.env.NARU_ROUNDS ?? 1) }, (_, seed) => runCases(seed)).flat();
+
+test.each(runs)('$length outliers make nothing late: $shape, $clock, seed $seed', async (given) => {
+  expect(await countedIn(given, current)).toBe(keptCount);
 });
 
 type Text = current.KStream<string, string>;
@@ -44,19 +51,6 @@ test.each([100, 12_000])(
   },
 );
 
-test.each([30, 100_000])(
-  'a run of outliers that exceeds the buffer and is %i minutes ahead makes nothing late',
-  async (ahead) => {
-    const world = await World.start(['a', 'b', 'out']);
-    const minutes = Array.from({ length: 200 }, (_, i) => i);
-    const run = Array.from({ length: 3_200 }, (_, i) => at(ahead + i / 32, 'outlier'));
-    await world.write('a', ...run, ...minutes.filter((i) => i > 100 && i % 2 === 1).map((i) => at(i)));
-    await world.write('b', ...minutes.filter((i) => i <= 100 || i % 2 === 0).map((i) => at(i)));
-    await world.run(listing(withoutOutliers));
-    expect(await minutesIn(world)).toEqual({ ...minutes.map(String) });
-  },
-);
-
 test.each(['commitTransaction', 'abortTransaction'] as const)('records behind an outlier await %s', async (end) => {
   const world = await World.start(['a', 'b', 'out']);
   const producer = world.client.producer({ ...text, transactionalId: 'other' });
@@ -86,16 +80,16 @@ test.each([
   [0, 'burst'],
   [1, '1'],
 ])(
-  'a burst after a pause looks like a run of outliers, and with maxTaskIdle %i, %s is filtered first',
+  'a long backlog after a pause may be a run of outliers, and with maxTaskIdle %i, %s is filtered first',
   async (maxTaskIdle, first) => {
     const [world, seen] = [await World.start(['a', 'b', 'out']), [] as string[]];
-    await world.write('a', ...Array.from({ length: 1_500 }, () => at(50, 'burst')));
+    await world.write('a', ...Array.from({ length: 6_000 }, () => at(50, 'burst')));
     await world.write('b', at(1));
     await world.run(
       listing((stream) => stream.filter(({ value }) => seen.push(value) > 0)),
       { maxTaskIdle },
     );
     await world.settle();
-    expect([seen[0], seen.length]).toEqual([first, 1_501]);
+    expect([seen[0], seen.length]).toEqual([first, 6_001]);
   },
 );

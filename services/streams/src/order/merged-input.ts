@@ -51,6 +51,11 @@ export class MergedInput extends TaskInput {
     return this.isEmpty;
   }
 
+  /** Records that are not due cannot be held up. */
+  override get isWhole(): boolean {
+    return this.#isWaiting ? !this.#buffer.isFilling && !this.#hasDueRecord() : this.lag === this.queue.length;
+  }
+
   override get length(): number {
     return this.#buffer.length + this.queue.length;
   }

@@ -89,16 +89,21 @@ export class RecordQueue {
     return this.#lastDescent === undefined;
   }
 
+  /** False if `timestamp` takes the partition time, which depends on whether the first record is dropped. */
+  get canLookAhead(): boolean {
+    return (this.source.timestamp?.length ?? 1) === 1;
+  }
+
   push(record: SourceRecord): void {
     this.#waiting.push(record);
     if (this.source.timestamp === undefined) this.#noteTime(record, record.timestamp);
     if (this.#first === undefined) this.#fill();
   }
 
-  shift(): void {
+  shift(advancesTime = true): void {
     if (this.#first === undefined) return;
     this.last = this.#first.origin;
-    this.partitionTime = Math.max(this.partitionTime, this.#first.record.timestamp);
+    if (advancesTime) this.partitionTime = Math.max(this.partitionTime, this.#first.record.timestamp);
     if (this.last === this.#lastDescent) this.#lastDescent = undefined;
     this.#first = this.#ahead.shift();
     if (this.#first === undefined) this.#readTime = -1;
@@ -119,23 +124,6 @@ export class RecordQueue {
     if (this.source.timestamp !== undefined) return this.#ahead.at(index).record.timestamp;
     const { length } = this.#reading;
     return (index < length ? this.#reading.at(index).origin : this.#waiting.at(index - length)).timestamp;
-  }
-
-  /** Takes back the time of the last dequeued record, also from the records that `timestamp` has given that time. */
-  rewind(partitionTime: number): void {
-    const wrongTime = this.partitionTime;
-    this.partitionTime = partitionTime;
-    if (this.#first === undefined || (this.source.timestamp?.length ?? 0) < 2) return;
-    const read = [this.#first, ...this.#ahead];
-    this.#first = undefined;
-    this.#ahead.clear();
-    this.#readTime = -1;
-    for (const queued of read) {
-      const { origin, record } = queued;
-      this.#append(
-        record.timestamp < wrongTime ? queued : this.#timed(origin, { ...record, timestamp: origin.timestamp }),
-      );
-    }
   }
 
   get #needsRecord(): boolean {

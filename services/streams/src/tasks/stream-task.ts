@@ -76,7 +76,7 @@ export class StreamTask {
 
   /** Whether a further record in this queue could show that its first record is an outlier, and precede `next`. */
   suspects(queue: RecordQueue): boolean {
-    return queue !== this.#order.first && this.#outliers.get(queue)?.hasSuspect === true;
+    return queue !== this.#order.first && this.#outliers.get(queue)?.hasSuspect === true && queue.canLookAhead;
   }
 
   /** Whether a source of the task reads this topic. */
@@ -101,10 +101,11 @@ export class StreamTask {
       },
     });
     this.#queues.set(topic, queue);
-    const test = host.preview && dropTestOf(this.#parts.nodes, source);
-    if (host.preview === undefined || test === undefined) return queue;
+    const { preview } = host;
+    const test = preview && dropTestOf(this.#parts.nodes, source);
+    if (preview === undefined || test === undefined) return queue;
     const drops: DropTest['drops'] = (record) => !this.running.stepQueue.hasStepAt(test.upstream) && test.drops(record);
-    this.#outliers.set(queue, new Outliers(queue, drops, graceOf(topology, source), host.preview.bufferedMax));
+    this.#outliers.set(queue, new Outliers(queue, drops, graceOf(topology, source), () => preview.isWhole(topic)));
     return queue;
   }
 
@@ -125,7 +126,7 @@ export class StreamTask {
     for (const outliers of this.#outliers.values()) {
       if (outliers.queue === queue) continue;
       const holdsUp = outliers.holdsUp(next.record.timestamp);
-      if (outliers.queue.isReading || (holdsUp && this.isBusy)) return false;
+      if (holdsUp === undefined || (holdsUp && this.isBusy)) return false;
       if (holdsUp && outliers.preview()) return this.#dequeue(outliers.queue);
     }
     if (this.isBusy) {
@@ -170,10 +171,10 @@ export class StreamTask {
   }
 
   #dequeue(queue: RecordQueue): true {
-    const [next, { partitionTime }] = [queue.first as QueuedRecord, queue];
+    const next = queue.first as QueuedRecord;
     this.#order.remove(queue);
-    queue.shift();
-    const isDropped = this.#outliers.get(queue)?.takeTurn(next.record, partitionTime) ?? false;
+    const isDropped = this.#outliers.get(queue)?.takeTurn(next.record) ?? false;
+    queue.shift(!isDropped);
     this.#enlist(queue);
     this.#begin(this.running.nodes.get(queue.source.name) as RunningNode, next, isDropped);
     return true;

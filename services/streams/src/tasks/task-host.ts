@@ -45,7 +45,7 @@ export interface TaskHost {
   readonly maxTimestampAhead?: number | undefined;
   readonly mergedTopics?: ReadonlyMap<string, MergedTopic>;
   /** Set if a record that is far ahead, and that a filter drops, is processed before its turn. */
-  readonly preview?: { readonly bufferedMax: number } | undefined;
+  readonly preview?: { isWhole(topic: string): boolean } | undefined;
   /** Accepts a record for a topic without blocking. */
   send(record: TaskRecord): void;
   /** Undefined if there is no global store with this name. */

@@ -73,7 +73,8 @@ export class ActiveTask {
       settings.maxTaskIdle >= 0 && (mayGainPartitions || committed.length > 1) && isTimeSensitive(topology, nodes);
     // With `maxTaskIdle`, the time of a dropped record ends the wait for its partition.
     const previewsFilters = isOrdered && committed.length > 1 && settings.maxTaskIdle === 0;
-    const preview = previewsFilters ? { bufferedMax: settings.bufferedRecordsPerPartition } : undefined;
+    const isWhole = (topic: string): boolean => this.inputs.some((one) => one.place.topic === topic && one.isWhole);
+    const preview = previewsFilters ? { isWhole } : undefined;
     const own: TaskHost = { ...host, taskId: this.id, preview, wake, send };
     const metadata = new Map(committed.map((one) => [one.topic, decodeCommitMetadata(one.metadata)]));
     this.task = new StreamTask({ topology, nodes, state: this.state, host: own }, metadata);

@@ -4,6 +4,10 @@ import type { Cut } from '../tasks/commit-metadata.ts';
 import type { QueuedRecord, RecordQueue } from '../tasks/record-queue.ts';
 import type { StreamTask } from '../tasks/stream-task.ts';
 
+/** While a task looks for outliers, small records may exceed the buffer's length, up to the memory of this size. */
+const bufferedRecordBytes = 2_000;
+const recordOverheadBytes = 400;
+
 /** Where a task resumes a partition. */
 export interface Checkpoint {
   readonly offset: bigint | undefined;
@@ -20,6 +24,8 @@ export class TaskInput {
   protected readonly settings: Settings;
   protected lastAddedOffset = -1n;
   #isPaused = false;
+  /** The size of the largest record since the queue was empty. */
+  #recordBytes = 0;
   #hadRecordsAtMs: number | undefined;
 
   /** Moves the consumer to the committed offset. */
@@ -49,7 +55,12 @@ export class TaskInput {
 
   /** Whether the task's choice of its next record depends on records of this partition that it does not have. */
   get isIncomplete(): boolean {
-    return this.isEmpty || (!this.isFull && this.task.suspects(this.queue));
+    return this.isEmpty || this.#readsToEnd;
+  }
+
+  /** Whether the queue has all unprocessed records. The lag of a partition that does not fit may be outdated. */
+  get isWhole(): boolean {
+    return this.lag === this.queue.length && this.#restFits;
   }
 
   /** The number of unprocessed records that have been fetched. */
@@ -70,6 +81,9 @@ export class TaskInput {
 
   add(record: ConsumerRecord): void {
     this.lastAddedOffset = record.offset;
+    let bytes = recordOverheadBytes + (record.key?.length ?? 0) + (record.value?.length ?? 0);
+    for (const [, value] of record.headers) bytes += recordOverheadBytes + (value?.length ?? 0);
+    this.#recordBytes = Math.max(this.isEmpty ? 0 : this.#recordBytes, bytes);
     this.task.add(record);
   }
 
@@ -111,6 +125,15 @@ export class TaskInput {
   }
 
   protected get isFull(): boolean {
-    return this.queue.length >= this.settings.bufferedRecordsPerPartition;
+    return this.queue.length >= this.settings.bufferedRecordsPerPartition && !this.#readsToEnd;
+  }
+
+  get #readsToEnd(): boolean {
+    return this.task.suspects(this.queue) && this.#restFits;
+  }
+
+  get #restFits(): boolean {
+    const share = Math.min(1, this.#recordBytes / bufferedRecordBytes);
+    return share * (this.lag ?? this.length) < this.settings.bufferedRecordsPerPartition;
   }
 }
