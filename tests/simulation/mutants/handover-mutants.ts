@@ -108,7 +108,7 @@ export const handoverMutants: readonly Mutant[] = [
   {
     name: 'take-a-long-commit-for-a-hung-disk',
     file: `${broker}replication/slow-hosts/slow-host-monitor.ts`,
-    line: 'const isHung = overdueMs > stallMsMax - tickMs;',
+    line: 'const isHung = overdueMs > stallMsMax - tickMs || Math.max(slowMs, disk?.syncAgeMs ?? 0) >= stallMsMax + burstMs;',
     wrong: 'const isHung = true;',
     guard: 'row 111',
     test: 'tests/simulation/replication/bursts.test.ts',

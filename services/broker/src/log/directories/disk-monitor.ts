@@ -38,6 +38,9 @@ export class DiskMonitor {
   onTick: (() => void) | undefined;
   /** How long the disk has been full. */
   fullMs = 0;
+  /** For how long the same sync has been the oldest, regardless of its size. */
+  syncAgeMs = 0;
+  #oldestSync: DiskCall | undefined;
   readonly #disk: Pick<Disk, 'freeBytes' | 'totalBytes' | 'syncDirectory'>;
   #isMeasuringSpace = false;
   /** The result of the previous tick. The budget also measures between ticks. */
@@ -64,6 +67,9 @@ export class DiskMonitor {
       const call = this.oldest(kind);
       if (call !== undefined) call.overdueMs += tickMs;
     }
+    const sync = this.oldest('sync');
+    this.syncAgeMs = sync !== undefined && sync === this.#oldestSync ? this.syncAgeMs + tickMs : 0;
+    this.#oldestSync = sync;
     this.#sinceRefusalMs += tickMs;
     this.fullMs = this.isFull ? this.fullMs + tickMs : 0;
     if (!this.#isMeasuringSpace) void this.#measureSpace();

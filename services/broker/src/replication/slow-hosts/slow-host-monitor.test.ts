@@ -10,7 +10,14 @@ import { Pace } from './pace.ts';
 import { defaultSilenceMsMax, SlowHostMonitor } from './slow-host-monitor.ts';
 
 /** A commit consists of a sync of `syncMs`, followed by those of `furtherSyncsMs`. */
-const healthy = { responseMs: 1, syncMs: 2, furtherSyncsMs: [] as number[], cpuShare: 0.05, bytesPerMs: 10 };
+const healthy = {
+  responseMs: 1,
+  syncMs: 2,
+  furtherSyncsMs: [] as number[],
+  cpuShare: 0.05,
+  bytesPerMs: 10,
+  commitsMax: Infinity,
+};
 
 /** Monitors whose probes and syncs take the times of their hosts. */
 async function monitors(count = 3, first: Partial<typeof healthy> = {}) {
@@ -37,17 +44,19 @@ async function monitors(count = 3, first: Partial<typeof healthy> = {}) {
   const all: SlowHostMonitor[] = hosts.map((host, brokerId) => {
     const pace = new Pace();
     const syncTimes = new SyncTimes();
-    const totals = { bytes: 0, cpuMs: 0 };
+    const totals = { bytes: 0, cpuMs: 0, commits: 0 };
     const write = () => {
       const { syncMs, furtherSyncsMs, bytesPerMs, cpuShare } = host;
       totals.bytes += 50 * bytesPerMs;
       totals.cpuMs += 50 * cpuShare;
       timers.after(50, write);
-      if (bytesPerMs === 0) return;
+      if (bytesPerMs === 0 || totals.commits >= host.commitsMax) return;
+      totals.commits++;
       pace.started();
       const commitMs = furtherSyncsMs.reduce((sum, ms) => sum + ms, syncMs);
       timers.after(commitMs, () => {
         for (const ms of [syncMs, ...furtherSyncsMs]) syncTimes.add(ms);
+        totals.commits--;
         pace.ended(commitMs);
       });
     };
@@ -62,7 +71,7 @@ async function monitors(count = 3, first: Partial<typeof healthy> = {}) {
       stallMsMax: defaultSilenceMsMax,
       brokers: () => brokers,
       syncs: new Map([['/data', pace]]),
-      diskOf: () => ({ syncTimes, overdueMs: () => 0 }),
+      diskOf: () => ({ syncTimes, overdueMs: () => 0, syncAgeMs: 0 }),
       replicasIn: undefined,
       appendedBytes: () => totals.bytes,
       cpuMs: () => totals.cpuMs,
@@ -143,4 +152,10 @@ test.each([
   for (const host of hosts) host.syncMs = 20;
   Object.assign(first, { syncMs, furtherSyncsMs });
   expect(await slowAfter(4_000)).toEqual(expected);
+});
+
+test('a period in which no sync ends is slow, even if the disk has not counted it yet', async () => {
+  const { first, slowAfter } = await monitors();
+  Object.assign(first, { syncMs: 990, commitsMax: 1 });
+  expect(await slowAfter(2_000)).toEqual(['0 syncs slow']);
 });

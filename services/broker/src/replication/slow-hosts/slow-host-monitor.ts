@@ -23,6 +23,9 @@ const reportedPauseMs = 40;
 const activePauseMs = 90;
 const silenceFactor = 15;
 const cutOffWaitMs = 1_000;
+/** How much longer than a hung call a burst may stall its commit with slow calls. A second remains for the failover. */
+const burstMs = 500;
+const slowCallFactor = 3;
 const writeKinds = ['sync', 'update', 'other'] as const;
 
 export interface SlowHostMonitorOptions {
@@ -38,7 +41,7 @@ export interface SlowHostMonitorOptions {
   readonly brokers: () => ReadonlyMap<number, BrokerImage>;
   /** The syncs that acknowledgements wait for, by data directory. */
   readonly syncs: ReadonlyMap<string, Pace>;
-  readonly diskOf: (directory: string) => Pick<DiskMonitor, 'syncTimes' | 'overdueMs'> | undefined;
+  readonly diskOf: (directory: string) => Pick<DiskMonitor, 'syncTimes' | 'overdueMs' | 'syncAgeMs'> | undefined;
   /** The replicas in a data directory, by `replicaKey`. Undefined if the broker has one directory. */
   readonly replicasIn: ((directory: string) => readonly string[]) | undefined;
   /** The totals since the start of the process. */
@@ -76,6 +79,10 @@ export class SlowHostMonitor {
   readonly #witnessedMs = new Map<ProbedPeer, number>();
   /** The directories that may merely be at full load, because they have much more to write than the others. */
   readonly #loaded = new Set<string>();
+  /** For how much of its current stall each directory has had much slower calls than the neighbours. */
+  readonly #slowCallsMs = new Map<string, number>();
+  /** The typical call of the slowest directory, in the last periods that had one. */
+  #callsMs: readonly number[] = [];
   #dueAtMs = 0;
   #timer: Timer | undefined;
 
@@ -93,6 +100,7 @@ export class SlowHostMonitor {
       silenceMsMax,
       isBusy: this.#perMs('cpuMs') > busyShareMin,
       syncMs: times.length === 0 ? undefined : Math.max(...times),
+      callMs: times.length === 0 || this.#callsMs.length === 0 ? undefined : Math.max(...this.#callsMs),
       bytesPerSecond: 1_000 * this.#perMs('appendedBytes'),
     };
   }
@@ -196,6 +204,8 @@ export class SlowHostMonitor {
     const ownRate = 1_000 * this.#perMs('appendedBytes');
     const responses = this.#neighbours.flatMap(({ response, pace }) => (pace.stalledMs < alertMs && response) || []);
     const peersMs = upperMedian(responses.flatMap(({ syncMs }) => syncMs ?? []));
+    const peersCallMs = upperMedian(responses.flatMap(({ callMs, syncMs }) => callMs ?? syncMs ?? [])) ?? Infinity;
+    let slowestMs = 0;
     const isComparable = ownRate < lightBytesPerSecond || responses.some((each) => ownRate < 1.5 * each.bytesPerSecond);
     for (const [directory, pace] of this.#options.syncs) {
       // A burst is appended long before its commit ends.
@@ -205,13 +215,22 @@ export class SlowHostMonitor {
       const disk = diskOf(directory);
       const overdueMs = Math.max(...writeKinds.map((kind) => disk?.overdueMs(kind) ?? 0));
       // A commit can need many quick syncs, for example of small segments, so only single calls show a slow disk.
-      const callMs = Math.max(disk?.syncTimes.takeTypicalMs() ?? 0, Math.min(overdueMs, pace.stalledMs));
-      const isDiskLate = peersMs !== undefined && callMs > peersMs && !this.#loaded.has(directory);
+      const typicalMs = disk?.syncTimes.takeTypicalMs() ?? 0;
+      const callMs = Math.max(typicalMs, Math.min(overdueMs, pace.stalledMs));
+      // The disk counts its own ticks, so a call that has filled this period may not be overdue yet.
+      const waitedMs = typicalMs || pace.stalledMs;
+      const isDiskLate = peersMs !== undefined && Math.max(callMs, waitedMs) > peersMs && !this.#loaded.has(directory);
       pace.compare(isDiskLate ? peersMs + ownDelayMs : undefined, nowMs);
+      // The load excuses a disk only for a while, because writes wait for the commit whatever its size is.
+      const stepMs = waitedMs > slowCallFactor * (peersCallMs + ownDelayMs) ? tickMs : -tickMs;
+      const slowMs = Math.min(pace.stalledMs, Math.max(0, (this.#slowCallsMs.get(directory) ?? 0) + stepMs));
+      this.#slowCallsMs.set(directory, slowMs);
+      slowestMs = Math.max(slowestMs, waitedMs);
       if (peersMs === undefined || pace.stalledMs < stallMsMax || !isMuchSlower(pace.stalledMs, peersMs)) continue;
-      const isHung = overdueMs > stallMsMax - tickMs;
+      const isHung = overdueMs > stallMsMax - tickMs || Math.max(slowMs, disk?.syncAgeMs ?? 0) >= stallMsMax + burstMs;
       if (isHung || (isDiskLate && isMuchSlower(callMs, peersMs + ownDelayMs))) pace.declareSilent(peersMs, nowMs);
     }
+    if (slowestMs > 0) this.#callsMs = [...this.#callsMs.slice(1 - recentTicks), slowestMs];
   }
 
   #judgeResponses(peer: ProbedPeer, ownDelayMs: number, nowMs: number): void {

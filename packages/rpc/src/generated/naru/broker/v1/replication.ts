@@ -77,7 +77,11 @@ export interface ProbeResponse {
   /** The rate at which it appends records. */
   bytesPerSecond: number;
   /** Its /readyz returns 200. */
-  isReady?: boolean | undefined;
+  isReady?:
+    | boolean
+    | undefined;
+  /** The duration of a single call of its disk, of which one of those syncs can need many. Absent before 0.8.0. */
+  callMs?: number | undefined;
 }
 
 export interface RelayRequest {
@@ -400,7 +404,14 @@ export const ProbeRequest: MessageFns<ProbeRequest> = {
 };
 
 function createBaseProbeResponse(): ProbeResponse {
-  return { silenceMsMax: undefined, isBusy: false, syncMs: undefined, bytesPerSecond: 0, isReady: undefined };
+  return {
+    silenceMsMax: undefined,
+    isBusy: false,
+    syncMs: undefined,
+    bytesPerSecond: 0,
+    isReady: undefined,
+    callMs: undefined,
+  };
 }
 
 export const ProbeResponse: MessageFns<ProbeResponse> = {
@@ -419,6 +430,9 @@ export const ProbeResponse: MessageFns<ProbeResponse> = {
     }
     if (message.isReady !== undefined) {
       writer.uint32(40).bool(message.isReady);
+    }
+    if (message.callMs !== undefined) {
+      writer.uint32(49).double(message.callMs);
     }
     return writer;
   },
@@ -474,6 +488,14 @@ export const ProbeResponse: MessageFns<ProbeResponse> = {
             }
 
             message.isReady = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 49) {
+              break;
+            }
+
+            message.callMs = reader.double();
             continue;
           }
         }
