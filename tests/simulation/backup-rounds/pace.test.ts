@@ -4,11 +4,11 @@ import { backupWorld, topic } from './backup-world.ts';
 const intervalMs = 20_000;
 
 /** Returns at the start of a scheduled round with 10 MB. */
-async function duringRound(brokerConfig = {}) {
-  const world = await backupWorld({}, { brokers: 1, brokerConfig });
+async function duringRound(brokerConfig = {}, topicConfig = {}) {
+  const world = await backupWorld(topicConfig, { brokers: 1, brokerConfig });
   const { sim, run, client, enable, state, cluster } = world;
   await enable({ intervalMs, objectBytes: 1 << 20 });
-  const records = Array.from({ length: 100 }, () => ({ topic, value: Buffer.alloc(100_000) }));
+  const records = Array.from({ length: 100 }, () => ({ topic, key: 'key', value: Buffer.alloc(100_000) }));
   await run(client.producer().sendMany(records));
   await sim.runUntil(() => state().round === 2, intervalMs);
   const { clock } = cluster.client.runtime;
@@ -47,4 +47,22 @@ test.each<[string, (world: World) => unknown]>([
   const world = await duringRound();
   await urge(world);
   expect(await world.durationMs()).toBeLessThan(3_500);
+});
+
+test('the cleaner hurries the round', async () => {
+  const { run, client, durationMs } = await duringRound(
+    { 'log.cleaner.backoff.ms': 100 },
+    { 'segment.bytes': '1048576' },
+  );
+  const change = { resource: { type: 'topic', name: topic }, set: { 'cleanup.policy': 'compact' } } as const;
+  await run(client.admin().incrementalAlterConfigs([change]).orThrow());
+  expect(await durationMs()).toBeLessThan(3_500);
+});
+
+test('a round that has overrun its plan continues at full speed', async () => {
+  const { sim, bucket, durationMs } = await duringRound();
+  bucket.faults = { latencyMs: 8_000 };
+  await sim.runFor(7_900);
+  bucket.heal();
+  expect(await durationMs()).toBeLessThan(10_000);
 });

@@ -1,5 +1,5 @@
 import { Client } from '@naru/client';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { oldUrl, tiered, url } from './tiered-disaster.ts';
 
 test('an abandoned move does not switch, and one whose broker crashes continues with all points', async () => {
@@ -119,4 +119,23 @@ test('a cluster whose store was taken over keeps its records until they are give
   await copy.sim.runUntil(() => ![...copy.bucket.objects.keys()].some((key) => key.includes(`/000000000${last}-`)));
   share(copy, original);
   expect(await original.disaster.read('t')).toHaveLength(420);
+});
+
+test.each([3_000, 20_000])('a move keeps all points if its broker freezes for %i ms', async (frozenMs) => {
+  const { disaster, cluster, bucket, target, admin, sim, grow, intactPoints } = await tiered();
+  const points = await intactPoints(oldUrl);
+  target.faults = { latencyMs: 1_000 };
+  const onProgress = vi.fn().mockImplementationOnce(({ brokerId }) => {
+    const node = cluster.node(`b${brokerId}`);
+    node.pause();
+    cluster.client.runtime.timers.after(frozenMs, () => node.resume());
+    target.heal();
+  });
+  expect(await admin((each) => each.moveBackup(url, { onProgress }))).toMatchObject({ url });
+  expect(onProgress).toHaveBeenCalled();
+  bucket.objects.clear();
+  await sim.runFor(30_000);
+  await grow();
+  expect(await intactPoints()).toEqual(expect.arrayContaining(points));
+  expect(await disaster.read('t')).toHaveLength(420);
 });

@@ -38,6 +38,16 @@ test('a search that cannot read all such batches in time returns an earlier offs
   expect(await search(39)).toSatisfy((offset: number) => offset > 0 && offset < 39);
 });
 
+test('a search whose samples take too long fails instead of skipping an object with only such batches', async () => {
+  const { store, search, offload, bucket } = await earlierRelease({ 'retention.ms': '-1' });
+  for (let i = 0; i < 20; i++) await store(-1, [i], 'none', 200);
+  await offload();
+  bucket.faults = { latencyMs: 1_500 };
+  expect(await search(10)).toBeNaN();
+  bucket.heal();
+  expect(await search(10)).toBe(10);
+});
+
 test('an old record with a corrected header does not let the earlier records of its object expire', async () => {
   const { sim, store, search, offload, localStarts } = await earlierRelease({ 'retention.ms': '30000' });
   await store(-1, [5], 'none', 1);
