@@ -77,6 +77,6 @@ export async function countedIn(given: RunCase, { Streams, StreamsBuilder, windo
   const options = { bufferedRecordsPerPartition: given.buffered, consumer: { maxPollRecords: given.buffered } };
   await world.run(() => builder.build(), options, Streams);
   await world.settle();
-  const results = new Map((await world.records('out')).map(({ key, value }) => [key, value.split(',')]));
+  const results = new Map((await world.records('out')).map(({ key, value }) => [key, String(value).split(',')]));
   return [...results].flatMap(([minute, values]) => values.filter((value) => value === minute)).length;
 }

@@ -1,7 +1,10 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { Client } from '@naru/client';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { type Connector, type Properties, RetriableError, sink, source } from '../../../services/connect/src/index.ts';
 import { startTestWorker } from '../../../services/connect/src/testing/test-worker.ts';
+import { slowFunction } from '../../harness/slow-function.ts';
 import { SimulatedCluster } from '../../simulation/simulated-cluster.ts';
 import { readValues } from '../read-topic.ts';
 import { numbers } from './fixture.ts';
@@ -17,10 +20,8 @@ async function simulate(Test: Connector, settings: Properties = {}, values: read
     coordinators: 1,
     brokerConfig: { 'offsets.topic.num.partitions': 1 },
   });
-  const {
-    sim,
-    client: { runtime },
-  } = cluster;
+  const { sim } = cluster;
+  const { runtime, slow, calls } = slowFunction(cluster.client.runtime, 2);
   const client = new Client({ bootstrapServers: 'b1:9092', runtime, logger: false });
   await cluster.createTopic('t', 1, 1);
   await sim.complete(client.producer().sendMany(values.map((value) => ({ topic: 't', value }))));
@@ -33,7 +34,7 @@ async function simulate(Test: Connector, settings: Properties = {}, values: read
   onTestFinished(() => sim.complete(Promise.resolve(worker[Symbol.asyncDispose]())));
   const topic = Test.type === 'sink' ? 'topics' : 'topic';
   const task = await worker.start({ name: 'c', 'connector.class': 'Test', [topic]: 't', ...settings });
-  return { cluster, sim, worker, task, read: (name = 't') => sim.complete(readValues(client, name)) };
+  return { cluster, sim, worker, task, slow, calls, read: (name = 't') => sim.complete(readValues(client, name)) };
 }
 
 it.each([RetriableError, Error])('skips nothing while a target fails with %o for hours', async (Failure) => {
@@ -139,4 +140,24 @@ it('does not repeat a dead letter without end', async () => {
   const { sim, task, read } = await simulate(connector, settings, numbers(2));
   await sim.runFor(3 * minuteMs);
   expect([task.status()?.state, await read('dead')]).toEqual(['FAILED', ['0', '0']]);
+});
+
+it.each(['source', 'sink'])('four %s tasks share the event loop with a transform of 2 ms', async (type) => {
+  const connector =
+    type === 'sink'
+      ? sink({ config: {}, start: () => ({ put() {} }) })
+      : source({
+          config: {},
+          async *read() {
+            yield numbers(200).map((value) => ({ value }));
+          },
+        });
+  const { sim, worker, slow, calls } = await simulate(connector, {}, numbers(200));
+  vi.stubGlobal('slowTransform', slow);
+  onTestFinished(() => void vi.unstubAllGlobals());
+  writeFileSync(join(worker.directory, 'slow.mjs'), 'export default (record) => slowTransform(record);');
+  const config = { 'connector.class': 'Test', isolation: 'none', transforms: 'a', 'transforms.a.type': './slow.mjs' };
+  for (const name of numbers(4)) await worker.start({ name, [type === 'sink' ? 'topics' : 'topic']: 't', ...config });
+  await expect.poll(() => sim.runFor(5_000).then(() => calls.count), { timeout: 30_000 }).toBe(800);
+  expect(calls.blockedMsMax).toBeLessThanOrEqual(20);
 });

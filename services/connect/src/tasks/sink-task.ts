@@ -19,7 +19,6 @@ import { createPipeline, isPromise, type Pipeline, StageFailure } from './pipeli
 import { confirmMembership } from './sink-claims.ts';
 import { endsOf, SinkOffsets } from './sink-offsets.ts';
 import { counter, isRetriable, sinkGroupId, type TaskScope } from './task.ts';
-import { recordsPerYield } from './task-clock.ts';
 import { Tolerance } from './tolerance.ts';
 import { recreatedTopic, withTopicIds } from './topics.ts';
 
@@ -250,7 +249,8 @@ class SinkRun {
     let refusal: unknown;
     let count = 0;
     for (; count < batch.length; count++) {
-      if (count % recordsPerYield === 0) await this.#scope.context.clock.yield();
+      const turn = this.#scope.context.clock.yield();
+      if (turn !== undefined) await turn;
       const raw = batch[count] as ConsumerRecord;
       let result = this.#tolerance.attempt(this.#decode, raw);
       if (isPromise(result)) result = await result;

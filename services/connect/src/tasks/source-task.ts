@@ -14,7 +14,6 @@ import { interrupted } from './control.ts';
 import { createPipeline, type Pipeline, StageFailure } from './pipeline.ts';
 import { SourceWriter } from './source-writer.ts';
 import { counter, patientProducer, type TaskScope, transactionalId } from './task.ts';
-import { recordsPerYield } from './task-clock.ts';
 
 const transactionMarginMs = 60_000;
 
@@ -154,9 +153,9 @@ class SourceRun {
     if (this.#guard !== undefined) await this.#guard.isCurrent();
     if (control.isStopping) return;
     this.#isInPoll = true;
-    let count = 0;
     for (const item of items) {
-      if (++count % recordsPerYield === 0) await this.#scope.context.clock.yield();
+      const turn = this.#scope.context.clock.yield();
+      if (turn !== undefined) await turn;
       // A poll may have its offset only at its end, so an orderly stop completes it.
       if (control.hasFailed) return;
       if (typeof item === 'string' && Object.hasOwn(transaction, item)) {

@@ -4,11 +4,17 @@ import type { TaskClock } from '../api/connector.ts';
 /** How long a task that always has work may keep the thread's timers and connections waiting. */
 const turnMs = 10;
 
+/** The turn of the task that yielded last in each thread. Tasks resume one per turn, or their times would add up. */
+const lastTurns = new WeakMap<Runtime['timers'], Promise<void>>();
+
 /** Returns the clock of a task whose waits end with `signal`. */
 export function taskClock({ clock, timers }: Pick<Runtime, 'clock' | 'timers'>, signal: AbortSignal): TaskClock {
   let turnEndMs = 0;
   const nextTurn = async (): Promise<void> => {
-    await new Promise<void>((resolve) => timers.nextTurn(resolve));
+    const previous = lastTurns.get(timers) ?? Promise.resolve();
+    const turn = previous.then(() => new Promise<void>((resolve) => timers.nextTurn(resolve)));
+    lastTurns.set(timers, turn);
+    await turn;
     turnEndMs = clock.monotonicMs() + turnMs;
   };
   return {
@@ -31,6 +37,3 @@ export function taskClock({ clock, timers }: Pick<Runtime, 'clock' | 'timers'>, 
     },
   };
 }
-
-/** The number of records between two calls of `yield`, which would be measurable if it were awaited for each. */
-export const recordsPerYield = 32;

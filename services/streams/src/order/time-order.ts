@@ -1,6 +1,7 @@
 import { sleep } from '@naru/runtime';
 import type { ActiveTask } from '../worker/active-task.ts';
 import type { Problem, ThreadContext } from '../worker/thread-context.ts';
+import { type Turn, turnMs } from '../worker/turn.ts';
 import { InputWatch, type WatchParts } from './input-watch.ts';
 import { isTimeSensitive, type OrderPlan } from './order-plan.ts';
 import { ProgressLookup } from './progress-lookup.ts';
@@ -105,13 +106,14 @@ export class TimeOrder {
    * An earlier release resumes at the committed offset, and would repeat the processed records after it. Tasks that
    * may move to such a member therefore process the records that they hold first, for up to `waitMs`.
    */
-  async handOver(leaving: readonly ActiveTask[], waitMs: number): Promise<void> {
+  async handOver(leaving: readonly ActiveTask[], waitMs: number, turn: Turn): Promise<void> {
     const holding = () => leaving.filter(({ mergedInputs }) => mergedInputs.some(({ length }) => length > 0));
     if (holding().length > 0) await this.#checkMembers();
     if (!this.#isMixed) return;
     this.configure(leaving);
     for (const deadlineMs = this.#nowMs() + waitMs; holding().length > 0 && this.#nowMs() < deadlineMs; ) {
-      for (const active of holding()) active.processBuffered(10);
+      turn.begin();
+      for (const active of holding()) active.processBuffered(turnMs);
       await sleep(this.#context.runtime.timers, 1);
     }
     for (const { id: taskId, mergedInputs } of holding())

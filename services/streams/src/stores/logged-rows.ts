@@ -20,7 +20,8 @@ export interface LoggedRows {
   /** Writes cached updates to the rows. Call it before any read other than `get`. */
   settle(): void;
   /** Logs and forwards the cached updates. */
-  flush(): void;
+  /** Each step flushes one cached update. */
+  flushSteps(): Iterable<void>;
   /** Returns false if updates are not cached, in which case the caller must forward each update. */
   listen(listener: FlushListener<Buffer, Buffer>): boolean;
 }
@@ -50,7 +51,7 @@ export class UncachedRows implements LoggedRows {
 
   settle(): void {}
 
-  flush(): void {}
+  *flushSteps(): Iterable<void> {}
 
   listen(): boolean {
     return false;

@@ -57,8 +57,8 @@ export abstract class LoggedStore<Key, K, V, Kept extends KeyedRows> implements 
     write(this.rows, key, value, timestamp);
   }
 
-  flush(): void {
-    this.logged.flush();
+  flushSteps(): Iterable<void> {
+    return this.logged.flushSteps();
   }
 
   /** Returns false if the store has no cache, in which case the caller must forward each update. */

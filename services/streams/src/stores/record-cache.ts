@@ -7,7 +7,7 @@ import type { CacheHost, StoreHost } from './store-definition.ts';
 /** Approximates Java's overhead for a cache entry, so that a cache of the same size merges as many updates. */
 const entryBytes = 64;
 
-/** Merges the updates of each key until `flush`. Only the last one reaches the changelog and the table's children. */
+/** Merges the updates of each key until a flush. Only the last one reaches the changelog and the table's children. */
 export class RecordCache implements LoggedRows {
   readonly #host: StoreHost;
   readonly #cache: CacheHost;
@@ -66,9 +66,9 @@ export class RecordCache implements LoggedRows {
   }
 
   /** Flushes keys in the order of their latest updates. Children may read and write the store during the flush. */
-  flush(): void {
+  *flushSteps(): Iterable<void> {
     if (this.#updates.size === 0) return;
-    while (this.#records.bytes > 0) for (const id of this.#records.ids()) this.#emit(id);
+    while (this.#records.bytes > 0) for (const id of this.#records.ids()) yield this.#emit(id);
     this.#updates = new RowMap(this.#cache.seed);
     if (this.#before.size > 0) this.#before = new RowMap(this.#cache.seed);
     this.#records = new CachedRecords();

@@ -39,7 +39,7 @@ export interface ActiveHost {
   as(record: CurrentRecord, call: () => void): void;
 }
 
-type OpenStore = RestorableStore & { flush?(): void; deleteExpired?(): void };
+type OpenStore = RestorableStore & { flushSteps?(): Iterable<void>; flush?(): void; deleteExpired?(): void };
 
 /** All stores of one active, standby or global task. */
 export class TaskState {
@@ -102,11 +102,12 @@ export class TaskState {
    * Sends cached updates to the changelogs and to the children of their tables. It returns early if `isBlocked` after a
    * store, because a join must receive the updates of one table before it can see those of the next.
    */
-  flush(isBlocked?: () => boolean): void {
+  *flushSteps(isBlocked?: () => boolean): Generator<void> {
     // The last round finds all caches empty, so it also logs the updates that a cache has sent to an earlier store.
     for (let isLast = false; !isLast; ) {
       isLast = this.#cache.bytes === 0;
       for (const store of this.#stores.values()) {
+        yield* store.flushSteps?.() ?? [];
         store.flush?.();
         if (isBlocked?.()) return;
       }
@@ -114,6 +115,10 @@ export class TaskState {
     for (const store of this.#stores.values()) store.deleteExpired?.();
     this.isFlushDue = false;
     this.#options.storage.check();
+  }
+
+  flush(): void {
+    for (const _ of this.flushSteps());
   }
 
   /** The next offset of the changelog, as committed. */

@@ -29,6 +29,8 @@ export interface QueueHost {
   /** How far a timestamp may be ahead of the wall clock. */
   readonly aheadMaxMs: number;
   now(): number;
+  /** Pauses `lookAhead` until its next call. */
+  readonly isTurnOver?: (() => boolean) | undefined;
   /** Called when an asynchronous deserializer has delivered the first record, or one that `lookAhead` needs. */
   onReady(queue: RecordQueue): void;
 }
@@ -73,7 +75,7 @@ export class RecordQueue {
 
   /** Whether a record that the task needs is waiting for an asynchronous deserializer. */
   get isReading(): boolean {
-    return this.#needsRecord && this.#reading.length > 0;
+    return this.#needsRecord && this.#reading.length > 0 && this.#reading.at(0).read.outcome === undefined;
   }
 
   get firstOffset(): bigint | undefined {
@@ -134,6 +136,7 @@ export class RecordQueue {
     while (this.#needsRecord && this.#reading.length + this.#waiting.length > 0) {
       if (this.#reading.length === 0) this.#readNext();
       else if (!this.#takeRead()) return;
+      if (this.#isLookingAhead && this.#host.isTurnOver?.()) return;
     }
   }
 

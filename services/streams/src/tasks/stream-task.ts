@@ -27,6 +27,7 @@ export class StreamTask {
   /** Only for the queues whose filters can be called early. */
   readonly #outliers = new Map<RecordQueue, Outliers>();
   #hasProcessed = false;
+  #flushSteps: Iterator<void> | undefined;
 
   /** `committed` holds the metadata that was committed with the offset of each topic. */
   constructor(parts: TaskParts, committed: ReadonlyMap<string, CommitMetadata> = new Map()) {
@@ -51,6 +52,11 @@ export class StreamTask {
   /** Whether a record is waiting for a promise. */
   get isBusy(): boolean {
     return !this.running.stepQueue.isIdle || !this.running.sends.isIdle;
+  }
+
+  /** Whether a flush has paused at the end of a turn. The host completes it with `flush` before the next turn. */
+  get isFlushing(): boolean {
+    return this.#flushSteps !== undefined;
   }
 
   /** Whether a function or a serializer has ever returned a promise. */
@@ -95,6 +101,7 @@ export class StreamTask {
     const queue = new RecordQueue(source, {
       aheadMaxMs: aheadMaxOf(topology, source, host.maxTimestampAhead, hasHandler),
       now: () => host.now(),
+      isTurnOver: host.isTurnOver,
       onReady: (ready) => {
         if (this.#reading.delete(ready)) this.#order.add(ready);
         host.wake();
@@ -155,7 +162,11 @@ export class StreamTask {
 
   /** Flushes the caches. Returns true if all started records have finished, so that they can be committed. */
   flush(): boolean {
-    if (!this.isBusy) this.#parts.state.flush(() => this.isBusy);
+    const { state, host } = this.#parts;
+    if (!this.isBusy) this.#flushSteps ??= state.flushSteps(() => this.isBusy);
+    // After a promise, the remaining updates are only queued.
+    while (this.#flushSteps?.next().done === false) if (!this.isBusy && host.isTurnOver?.()) return false;
+    this.#flushSteps = undefined;
     if (!this.isBusy) return true;
     this.advance();
     return !this.isBusy && this.flush();

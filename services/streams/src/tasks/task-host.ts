@@ -46,6 +46,8 @@ export interface TaskHost {
   readonly mergedTopics?: ReadonlyMap<string, MergedTopic>;
   /** Set if a record that is far ahead, and that a filter drops, is processed before its turn. */
   readonly preview?: { isWhole(topic: string): boolean } | undefined;
+  /** Whether long work must pause. The host then gives the task another turn. */
+  readonly isTurnOver?: () => boolean;
   /** Accepts a record for a topic without blocking. */
   send(record: TaskRecord): void;
   /** Undefined if there is no global store with this name. */

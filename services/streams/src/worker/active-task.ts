@@ -12,9 +12,6 @@ import { positionOf, type ReadChangelog, type Restoration } from './restoration.
 import { TaskInput } from './task-input.ts';
 import type { ThreadContext } from './thread-context.ts';
 
-/** Reading the clock costs as much as a simple record. */
-const recordsBetweenClockReads = 16;
-
 export interface ActiveTaskParts {
   readonly group: TaskGroup;
   readonly partition: number;
@@ -177,7 +174,8 @@ export class ActiveTask {
     while (gate?.admits(task.next?.origin, startMs) !== false && !awaited.some(blocks) && task.processNext()) {
       this.#hasProcessed = true;
       for (const input of mergedInputs) input.refill();
-      if (count++ % recordsBetweenClockReads === 0 && clock.monotonicMs() - startMs >= turnMs) break;
+      count++;
+      if (clock.monotonicMs() - startMs >= turnMs) break;
     }
     return count;
   }

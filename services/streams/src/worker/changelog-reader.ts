@@ -2,6 +2,7 @@ import {
   type Admin,
   type Client,
   type Consumer,
+  type ConsumerRecord,
   NoOffsetForPartitionError,
   OffsetOutOfRangeError,
   type TopicDescription,
@@ -11,6 +12,7 @@ import { sleep } from '@naru/runtime';
 import { isRecoverable } from './recoverable-errors.ts';
 import type { ChangelogBounds, ReadChangelog, Restoration } from './restoration.ts';
 import type { ThreadContext } from './thread-context.ts';
+import { Turn } from './turn.ts';
 
 /** A poll that finds only transaction markers does not return early, and a changelog often ends with a marker. */
 const pollMs = { restoring: 20, following: 200 };
@@ -138,12 +140,12 @@ export class ChangelogReader {
   }
 
   async #readAll(): Promise<void> {
-    const { timers } = this.#context.runtime;
+    const turn = new Turn(this.#context.runtime);
     this.#isReading = true;
     try {
       while (this.#readings.size > 0) {
-        await this.#poll().catch((error) => this.#recover(error));
-        await new Promise<void>((resolve) => timers.nextTurn(resolve));
+        await this.#poll(turn).catch((error) => this.#recover(error));
+        await turn.next();
       }
     } catch (error) {
       this.#listener.onError(error);
@@ -151,12 +153,21 @@ export class ChangelogReader {
     this.#isReading = false;
   }
 
-  async #poll(): Promise<void> {
+  async #poll(turn: Turn): Promise<void> {
     const lagging = [...this.#restorations.keys()].filter(({ isCaughtUp }) => !isCaughtUp);
+    const global: ConsumerRecord[] = [];
     let reading: Reading | undefined;
     for (const record of await this.#consumer.poll(lagging.length > 0 ? pollMs.restoring : pollMs.following)) {
       if (reading?.changelog.topic !== record.topic || reading.changelog.partition !== record.partition)
         reading = this.#readings.get(keyOf(record));
+      if (reading?.restoration.parts.kind === 'global') global.push(record);
+      else reading?.restoration.apply(reading.changelog, record);
+    }
+    // Only these records reach the application's functions. Other readings could begin again during a pause.
+    turn.begin();
+    for (const record of global) {
+      if (turn.isOver) await turn.next();
+      reading = this.#readings.get(keyOf(record));
       reading?.restoration.apply(reading.changelog, record);
     }
     for (const one of this.#readings.values()) {

@@ -6,6 +6,7 @@ import type { ActiveTask } from './active-task.ts';
 import { Output } from './output.ts';
 import { Purge } from './purge.ts';
 import type { ThreadContext } from './thread-context.ts';
+import type { Turn } from './turn.ts';
 
 /** Exceeding one of these limits triggers an early commit. */
 const uncommittedBytesMax = 64 * 1_024 * 1_024;
@@ -27,6 +28,7 @@ export class Commits {
   readonly #context: ThreadContext;
   readonly #client: Client;
   readonly #consumer: Consumer;
+  readonly #turn: Turn;
   readonly #purge: Purge;
   /** When the last commit of an awaited task began and ended. It begins with the wait for the task's promises. */
   readonly #reports = new WeakMap<ActiveTask, { readonly startMs: number; readonly endMs?: number }>();
@@ -37,7 +39,7 @@ export class Commits {
   #committedAtMs: number;
   #flushedAtMs = 0;
 
-  constructor(context: ThreadContext, client: Client, consumer: Consumer) {
+  constructor(context: ThreadContext, client: Client, consumer: Consumer, turn: Turn) {
     const { topology, settings } = context;
     const repartitionTopics = Array.from(topology.internalTopics, (one) =>
       nameOf(topology, one, settings.applicationId),
@@ -45,6 +47,7 @@ export class Commits {
     this.#context = context;
     this.#client = client;
     this.#consumer = consumer;
+    this.#turn = turn;
     this.#purge = new Purge(client.admin(), new Set(repartitionTopics), () => this.#nowMs());
     this.#output = new Output(context, client);
     this.#committedAtMs = this.#nowMs();
@@ -77,7 +80,8 @@ export class Commits {
     if (isFlushDue) this.#flushedAtMs = this.#nowMs();
     await this.#output.check();
     for (const active of tasks) {
-      if (isFlushDue && active.state.cacheBytes > 0 && !active.task.flush() && isFull) active.isDraining = true;
+      const mustFlush = active.task.isFlushing || (isFlushDue && active.state.cacheBytes > 0);
+      if (mustFlush && (await this.#flush([active])).length === 0 && isFull) active.isDraining = true;
       if (isExactlyOnce && active.task.isAsynchronous) this.#asynchronous.add(active.id);
     }
     const sending = tasks.filter(({ id }) => !this.#asynchronous.has(id));
@@ -112,7 +116,7 @@ export class Commits {
   async commitNow(tasks: readonly ActiveTask[], leaving: readonly ActiveTask[], waitMs: number): Promise<boolean> {
     const awaited = tasks.filter((active) => leaving.includes(active) || this.#isInTransaction(active));
     const deadlineMs = this.#nowMs() + waitMs;
-    while (awaited.filter(({ task }) => !task.flush()).length > 0 && this.#nowMs() < deadlineMs)
+    while ((await this.#flush(awaited)).length < awaited.length && this.#nowMs() < deadlineMs)
       await sleep(this.#context.runtime.timers, drainPollMs);
     return this.#commit(tasks);
   }
@@ -138,7 +142,7 @@ export class Commits {
 
   async #commit(tasks: readonly ActiveTask[]): Promise<boolean> {
     const startMs = this.#nowMs();
-    const ready = tasks.filter(({ task }) => task.flush());
+    const ready = await this.#flush(tasks);
     const holding = tasks.filter((active) => !ready.includes(active) && this.#isInTransaction(active));
     for (const active of holding) active.isDraining = true;
     if (holding.length > 0) return false;
@@ -157,6 +161,18 @@ export class Commits {
     for (const active of ready) this.#reports.set(active, { startMs, endMs, ...this.#reports.get(active) });
     this.#purge.committed(offsets.flat());
     return true;
+  }
+
+  /** Flushes the caches in as many turns as that takes. Returns the tasks that wait for no promise. */
+  async #flush(tasks: readonly ActiveTask[]): Promise<ActiveTask[]> {
+    const flushed: ActiveTask[] = [];
+    for (const active of tasks) {
+      do {
+        if (active.task.isFlushing) await this.#turn.next();
+        if (active.task.flush()) flushed.push(active);
+      } while (active.task.isFlushing);
+    }
+    return flushed;
   }
 
   #isInTransaction({ hasSent }: ActiveTask): boolean {

@@ -16,11 +16,10 @@ import { isGroupError, isRecoverable } from './recoverable-errors.ts';
 import { TaskManager } from './task-manager.ts';
 import { activeTaskMetrics, restorationMetrics } from './task-metrics.ts';
 import type { Problem, ThreadContext } from './thread-context.ts';
+import { Turn, turnMs } from './turn.ts';
 
 /** The maximum wait of a poll, because timed work is due even when no records arrive. */
 const pollMs = 50;
-/** The total time for which the tasks run before they yield to heartbeats, timers and queries. */
-const turnMs = 10;
 /** How long a revoked or closing task may wait for its promises. */
 const drainMs = { revoked: 2_000, closed: 5_000 };
 const retryMs = 100;
@@ -36,6 +35,7 @@ export class Worker implements MembershipListener {
   readonly #tasks: TaskManager;
   readonly #order: TimeOrder;
   readonly #commits: Commits;
+  readonly #turn: Turn;
   readonly #processed: Sensor;
   readonly #checkClock: () => void;
   #hosts: TaskAssignment['hosts'] = new Map();
@@ -53,6 +53,11 @@ export class Worker implements MembershipListener {
   constructor(context: ThreadContext) {
     const { settings, runtime, logger } = context;
     const wake = (): void => this.#wake();
+    const isTurnOver = (): boolean => {
+      const { isOver } = this.#turn;
+      if (isOver) wake();
+      return isOver;
+    };
     const plan = orderPlan(context.topology, settings.applicationId);
     const host = {
       applicationId: settings.applicationId,
@@ -65,6 +70,7 @@ export class Worker implements MembershipListener {
       warn: (fields: object, message: string) => logger.warn(fields, message),
     };
     this.#context = context;
+    this.#turn = new Turn(runtime);
     this.#client = new Client({ ...settings.client, logger });
     this.#membership = join(context, this.#client, {
       offsetSums: () => this.#tasks.offsetSums(),
@@ -74,9 +80,9 @@ export class Worker implements MembershipListener {
     });
     const reader = new ChangelogReader(context, this.#client, { wake, onError: (error) => this.onError(error) });
     this.#globals = new GlobalStores(context, reader, host);
-    this.#tasks = new TaskManager(context, reader, this.#membership.consumer, host);
+    this.#tasks = new TaskManager(context, reader, this.#membership.consumer, { ...host, isTurnOver });
     this.#order = new TimeOrder(context, { plan, admin: this.#client.admin(), membership: this.#membership, wake });
-    this.#commits = new Commits(context, this.#client, this.#membership.consumer);
+    this.#commits = new Commits(context, this.#client, this.#membership.consumer, this.#turn);
     this.#checkClock = watchClock(runtime.clock, logger);
     this.#processed = new Sensor(() => runtime.clock.monotonicMs());
   }
@@ -177,6 +183,7 @@ export class Worker implements MembershipListener {
     if (!this.#globals.isReady) return sleep(runtime.timers, turnMs);
     if (!this.#commits.isReady) await this.#startCommits();
     const records = await this.#poll();
+    this.#turn.begin();
     this.#order.configure(this.#tasks.running);
     this.#tasks.add(records);
     if (!this.#commits.isReady || this.#failure !== undefined) return;
@@ -187,7 +194,7 @@ export class Worker implements MembershipListener {
     // A rebalance can take longer than the transaction timeout.
     if (settings.isExactlyOnce && this.#membership.isRebalancing) return this.#holdTasks();
     await this.#order.prepare(this.#tasks.running);
-    const count = this.#takeTurns();
+    const count = await this.#takeTurns();
     await this.#commits.send(this.#tasks.running, count === 0 && records.length === 0);
     if (this.#membership.isRebalancing) return;
     await this.#commits.commitIfDue(this.#tasks.running);
@@ -201,7 +208,7 @@ export class Worker implements MembershipListener {
   }
 
   async #poll(): Promise<readonly ConsumerRecord[]> {
-    await new Promise<void>((resolve) => this.#context.runtime.timers.nextTurn(resolve));
+    await this.#turn.next();
     this.#wait = this.#hasWork ? undefined : new AbortController();
     try {
       return await this.#membership.consumer.poll(this.#hasWork ? 0 : pollMs, { signal: this.#wait?.signal });
@@ -219,11 +226,15 @@ export class Worker implements MembershipListener {
     this.#wait?.abort(woken);
   }
 
-  #takeTurns(): number {
+  async #takeTurns(): Promise<number> {
     const { clock } = this.#context.runtime;
     const startMs = clock.monotonicMs();
     const { running } = this.#tasks;
-    const count = running.reduce((sum, active) => sum + active.takeTurn(turnMs / running.length), 0);
+    let count = 0;
+    for (const active of running) {
+      if (this.#turn.isOver) await this.#turn.next();
+      count += active.takeTurn(turnMs / running.length);
+    }
     if (count === 0) return 0;
     this.#hasWork = true;
     this.#processed.record((clock.monotonicMs() - startMs) / count, count);
@@ -238,7 +249,7 @@ export class Worker implements MembershipListener {
     const { running } = this.#tasks;
     if (running.length === 0 || this.#isOverdue) return;
     const awaited = running.filter(({ id }) => leaving.includes(id));
-    await this.#order.handOver(awaited, waitMs);
+    await this.#order.handOver(awaited, waitMs, this.#turn);
     if (!(await this.#commits.commitNow(running, awaited, waitMs))) this.#rollBack();
   }
 
