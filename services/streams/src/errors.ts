@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { identifyErrors } from '@naru/runtime';
 
 /** The topology is invalid. Thrown while the topology is declared or built. */
@@ -18,8 +19,17 @@ export class ProcessingError extends Error {
     source?: { readonly topic: string; readonly partition: number; readonly offset: bigint },
   ) {
     const place = source === undefined ? '' : ` (input record ${source.topic}-${source.partition}@${source.offset})`;
-    super(`${operator}: ${cause instanceof Error ? cause.message : String(cause)}${place}`, { cause });
+    super(`${operator}: ${messageOf(cause)}${place}`, { cause });
     this.operator = operator;
+  }
+}
+
+/** An application can throw any value, including one that `String` refuses. */
+export function messageOf(thrown: unknown): string {
+  try {
+    return String(thrown instanceof Error ? thrown.message : thrown);
+  } catch {
+    return inspect(thrown);
   }
 }
 

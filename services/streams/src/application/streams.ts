@@ -71,8 +71,8 @@ export class Streams {
   readonly #events = new EventEmitter();
   #stores: InstanceStores | undefined;
   #supervisor: Supervisor | undefined;
-  /** The client that checks and creates topics at startup. */
-  #preparing: Client | undefined;
+  /** Ends the wait for the topics that are checked and created at startup. */
+  #interruptStart: (() => void) | undefined;
   #state: StreamsState = 'created';
   #isClosing = false;
   /** Settles when the application has stopped. */
@@ -195,7 +195,8 @@ export class Streams {
   async close({ timeoutMs = closeTimeoutMs }: StreamsCloseOptions = {}): Promise<void> {
     this.#isClosing = true;
     this.#supervisor?.stop(timeoutMs);
-    await Promise.all([this.#preparing?.close(), this.#ended.catch(() => {})]);
+    this.#interruptStart?.();
+    await this.#ended.catch(() => {});
     if (this.#state !== 'failed') this.#become('closed');
   }
 
@@ -240,18 +241,19 @@ export class Streams {
   }
 
   async #prepare(topology: Topology, settings: Settings): Promise<void> {
-    this.#preparing = new Client(settings.client);
-    try {
-      const admin = this.#preparing.admin();
+    const client = new Client(settings.client);
+    const interrupted = new Promise<void>((resolve) => {
+      this.#interruptStart = resolve;
+    });
+    const prepare = async (): Promise<void> => {
+      const admin = client.admin();
       const counts = await prepareTopics(admin, topology, settings.applicationId, settings.replicationFactor);
       this.#stores?.layOut(counts);
       await warnOfUnusedChangelogs(admin, settings.applicationId, counts, this.#logger);
       await warnOfMissingOutputs(admin, topology, settings, this.#logger);
-    } catch (error) {
-      if (!this.#isClosing) throw error;
-    } finally {
-      await this.#preparing.close();
-    }
+    };
+    // Neither a call nor the close of its connection ends quickly if the broker is silent.
+    await Promise.race([prepare(), interrupted]).finally(() => Promise.race([client.close(), interrupted]));
   }
 
   async #supervise(topology: Topology, directory: StateDirectory, onRunning: () => void): Promise<void> {

@@ -54,3 +54,14 @@ test('a processor that cannot be created is named', () => {
   builder.stream('in').process(() => JSON.parse('{'), { name: 'mine' });
   expect(() => new TopologyTestDriver(builder.build(), { deadLetter: 'dead' })).toThrow('mine: ');
 });
+
+test.each(['timestamp', 'filter'])('a thrown value without a text is handled like an error: %s', (place) => {
+  const fail = (): never => {
+    throw Object.create(null);
+  };
+  const builder = new StreamsBuilder();
+  builder.stream('in', { ...text, ...(place === 'timestamp' && { timestamp: fail }) }).filter(fail);
+  using driver = new TopologyTestDriver(builder.build(), { deadLetter: 'dead' });
+  driver.createInputTopic('in').pipeInput({ key: 'k', value: 'v' });
+  expect(driver.createOutputTopic('dead', text).readRecords()).toMatchObject([{ value: 'v' }]);
+});

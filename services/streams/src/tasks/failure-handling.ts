@@ -1,5 +1,5 @@
 import { notPromise } from '../awaitable.ts';
-import { ProcessingError } from '../errors.ts';
+import { messageOf, ProcessingError } from '../errors.ts';
 import { StateDirectoryError } from '../stores/engine/errors.ts';
 import type { ErrorHandlers, Failure } from './failures.ts';
 import type { TaskHost, TaskRecord } from './task-host.ts';
@@ -63,7 +63,7 @@ export class FailureHandling {
 
 /** The headers are the same as in Java (KIP-1034). */
 function deadLetter(topic: string, { error: { cause }, operator, source }: Failure, now: number): TaskRecord {
-  const { name, message, stack = '' } = cause instanceof Error ? cause : new Error(String(cause));
+  const { name, message, stack = '' } = cause instanceof Error ? cause : new Error(messageOf(cause));
   const place = { topic: source?.topic, partition: source?.partition, offset: source?.offset };
   const headers: TaskRecord['headers'] = source?.headers.map(([header, content]) => [header, content]) ?? [];
   for (const [fact, text] of Object.entries({ exception: name, message, stacktrace: stack, ...place }))

@@ -1,6 +1,7 @@
 import type { ConsumerRecord } from '@naru/client';
 import { Fifo } from '@naru/runtime';
 import { type Awaitable, isPromise, notPromise, withBoth } from '../awaitable.ts';
+import { messageOf } from '../errors.ts';
 import type { StreamRecord } from '../record.ts';
 import { deserialized } from '../serialization/bytes.ts';
 import type { SourceNode } from '../topology/node.ts';
@@ -236,7 +237,7 @@ export class RecordQueue {
 }
 
 function failed(origin: SourceRecord, cause: unknown): QueuedRecord {
-  const reason = cause instanceof Error ? cause.message : String(cause);
+  const reason = messageOf(cause);
   const failure = new Error(`cannot read ${origin.topic}-${origin.partition}@${origin.offset}: ${reason}`, { cause });
   // Logs and dead letters identify the kind of failure by this name.
   if (cause instanceof Error) failure.name = cause.name;

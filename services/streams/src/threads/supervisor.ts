@@ -25,7 +25,7 @@ export class Supervisor {
   readonly live = new Set<LiveThread>();
   failedThreads = 0;
   readonly #parts: SupervisorParts;
-  #isStopping = false;
+  readonly #stop = new AbortController();
   #failure: { readonly error: unknown } | undefined;
 
   constructor(parts: SupervisorParts) {
@@ -44,9 +44,13 @@ export class Supervisor {
   }
 
   stop(timeoutMs: number): void {
-    this.#isStopping = true;
+    this.#stop.abort();
     // A thread that cannot be reached has failed, and its `run` reports the cause.
     for (const { thread } of this.live) thread.stop(timeoutMs).catch(() => {});
+  }
+
+  get #isStopping(): boolean {
+    return this.#stop.signal.aborted;
   }
 
   async #keepRunning(number: number): Promise<void> {
@@ -64,7 +68,7 @@ export class Supervisor {
         const closed = live.thread.close(action === 'stop-application');
         await closed.catch((err) => logger.warn({ err }, 'the thread failed to leave its group cleanly'));
       }
-      if (!this.#isStopping) await sleep(runtime.timers, replaceMs);
+      if (!this.#isStopping) await sleep(runtime.timers, replaceMs, this.#stop.signal).catch(() => {});
     }
   }
 

@@ -116,9 +116,9 @@ export class Commits {
   async commitNow(tasks: readonly ActiveTask[], leaving: readonly ActiveTask[], waitMs: number): Promise<boolean> {
     const awaited = tasks.filter((active) => leaving.includes(active) || this.#isInTransaction(active));
     const deadlineMs = this.#nowMs() + waitMs;
-    while ((await this.#flush(awaited)).length < awaited.length && this.#nowMs() < deadlineMs)
+    while ((await this.#flush(awaited)).length < awaited.length && this.isReady && this.#nowMs() < deadlineMs)
       await sleep(this.#context.runtime.timers, drainPollMs);
-    return this.#commit(tasks);
+    return this.isReady && this.#commit(tasks);
   }
 
   close(): Promise<void> {
@@ -170,7 +170,7 @@ export class Commits {
       do {
         if (active.task.isFlushing) await this.#turn.next();
         if (active.task.flush()) flushed.push(active);
-      } while (active.task.isFlushing);
+      } while (active.task.isFlushing && this.isReady);
     }
     return flushed;
   }

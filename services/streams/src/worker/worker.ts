@@ -94,20 +94,17 @@ export class Worker implements MembershipListener {
     while (this.#deadline === undefined && this.#failure === undefined) await this.#step().catch(recover);
     await this.#commitNow([...this.#tasks.active.keys()], drainMs.closed).catch(recover);
     this.#hasEnded = true;
-    this.#deadline?.cancel();
     this.#tasks.close();
     this.#globals.close();
     if (this.#failure !== undefined && !this.#isOverdue) throw this.#failure.error;
   }
 
-  /** Commits and stops. After the timeout, it stops without committing. */
+  /** Commits and stops. After the timeout, it waits neither for the commit nor for the group. */
   async stop(timeoutMs: number): Promise<void> {
     if (this.#hasEnded) return;
     this.#deadline ??= this.#context.runtime.timers.after(timeoutMs, () => {
-      this.#context.logger.warn(
-        { timeoutMs },
-        'closing without a final commit: uncommitted records will be reprocessed',
-      );
+      const message = 'closing without a final commit: uncommitted records will be reprocessed';
+      if (!this.#hasEnded) this.#context.logger.warn({ timeoutMs }, message);
       this.#isOverdue = true;
       this.#commits.abandon();
       void this.#client.close({ timeoutMs: 0 });
@@ -122,7 +119,9 @@ export class Worker implements MembershipListener {
       if (stopsApplication) await this.#membership.stopApplication();
     } finally {
       const { consumer } = this.#membership;
-      await Promise.all([consumer.close({ timeoutMs: leaveMs }), this.#membership.close()]);
+      await Promise.all([consumer.close({ timeoutMs: leaveMs }), this.#membership.close()]).finally(() =>
+        this.#deadline?.cancel(),
+      );
       await this.#client.close({ timeoutMs: 0 });
     }
   }
