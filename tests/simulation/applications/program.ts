@@ -33,6 +33,7 @@ export class Program {
   depth = 0;
   /** An outage or a long stall has begun, which explains timeouts. */
   isDisturbed = false;
+  hasActed = false;
   isClosing = false;
   /** A call of `close` has a time limit, or may wait for its own caller. This explains unfinished work. */
   isHurried = false;
@@ -90,6 +91,7 @@ export class Program {
 
   /** Performs one of the actions, and ignores its error. */
   async act(): Promise<void> {
+    this.hasActed = true;
     try {
       if (this.actions.length > 0) await this.pick(this.actions)();
     } catch {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type ConsumerRecord, type Serde, serdes } from '@naru/client';
+import { type ConsumerRecord, type Serde, type SerializeContext, serdes } from '@naru/client';
 import type { Program } from '../program.ts';
 
 /** Keys for every deserializer of the SDK. */
@@ -43,8 +43,11 @@ export class Inputs {
   /** Whether the SDK may pass a failed record without telling the application, as with a dead letter topic. */
   passesFailures = false;
   readonly #program: Program;
+  readonly #keys: Serde<unknown>;
 
-  constructor(program: Program, keySerde = program.pick(Object.keys(keysBySerde) as (keyof typeof serdes)[])) {
+  constructor(program: Program) {
+    const keySerde = program.pick(Object.keys(keysBySerde) as (keyof typeof serdes)[]);
+    this.#keys = serdes[keySerde]() as Serde<unknown>;
     this.#program = program;
     this.keySerde = keySerde;
     this.all = Array.from({ length: program.pick([6, 12, 20]) }, (_, index) => {
@@ -55,8 +58,7 @@ export class Inputs {
   }
 
   async write(): Promise<void> {
-    const key = serdes[this.keySerde]() as Serde<unknown>;
-    await using producer = this.#program.stage.observer.producer({ key, batchSize: 250, lingerMs: 0 });
+    await using producer = this.#program.stage.observer.producer({ key: this.#keys, batchSize: 250, lingerMs: 0 });
     await producer.sendMany(
       this.all.map(({ id, partition, key }) => ({ topic: 'in', partition, key, value: textOf(id), headers: { id } })),
     );
@@ -99,15 +101,24 @@ export class Inputs {
     this.#program.check(passed === undefined, 'only processed records are committed', offsets, passed);
   }
 
+  checkAllCommitted(offsets: readonly number[]): void {
+    const next = this.all.filter(({ partition, offset }) => offset === offsets[partition]);
+    const missed = next.find(({ isDone, isSkipped, hasFailed }) => isDone && !isSkipped && !hasFailed);
+    this.#program.check(missed === undefined, 'close commits the processed records', offsets, missed);
+  }
+
   checkLetter(input: Input, error: unknown): void {
     this.#program.check(!!input.hasFailed, 'only a failed record becomes a dead letter', input.id, error);
   }
 
   /** From now on, a failed record is finished only if the topic `dead` has its letter. */
   async readLetters(): Promise<void> {
+    const context: SerializeContext = { topic: 'in', part: 'key', headers: [] };
     for (const letter of await this.#program.stage.read('dead')) {
       const input = this.find(letter);
-      this.#program.check(`${letter.value}` === textOf(input?.id), 'a dead letter has the original content', letter);
+      const key = input === undefined || input.key === null ? null : this.#keys.serialize(input.key, context);
+      const isOriginal = `${letter.value}` === textOf(input?.id) && letter.key?.join() === key?.join();
+      this.#program.check(isOriginal, 'a dead letter has the original content', letter);
       if (input === undefined) continue;
       this.checkLetter(input, letter.headers.join(' '));
       input.isDone = true;

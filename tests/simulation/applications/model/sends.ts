@@ -5,6 +5,8 @@ import type { Program } from '../program.ts';
 /** What becomes of acknowledged records, which an abort or a cancellation can still discard. */
 export interface Fate {
   is: 'kept' | 'discarded' | 'unknown';
+  /** The records fail together. */
+  readonly isShared?: boolean;
 }
 
 /** A record as the application has given it to a producer. Its value and its header `id` are its id. */
@@ -48,7 +50,8 @@ export class Sends {
   fail(send: Send, error: unknown, outcome = (error as KafkaError | undefined)?.outcome): void {
     const program = this.#program;
     this.#settle(send, outcome ?? 'indefinite');
-    const hasReason = send.mayFail || program.isDisturbed || program.isHurried;
+    const isCutOff = send.sequence.startsWith('iterator') && program.isClosing;
+    const hasReason = send.mayFail || send.fate.isShared || isCutOff || program.isDisturbed || program.isHurried;
     program.check(hasReason, 'a record fails only for a reason of its own', send.id, error);
   }
 

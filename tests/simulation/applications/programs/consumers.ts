@@ -6,7 +6,7 @@ import { ignore, type Program } from '../program.ts';
 import { groupId, partitionsOf, session } from '../stage.ts';
 import { commits, lookups, steering } from './consumer-actions.ts';
 import { deserializers, Handler } from './handlers.ts';
-import { shutDown, startClient } from './lifecycle.ts';
+import { close, shutDown, startClient } from './lifecycle.ts';
 import { Reader } from './reader.ts';
 import { endTransactions, transactional } from './transactions.ts';
 import { producerSettings } from './writer.ts';
@@ -25,18 +25,20 @@ export async function consumerProgram(program: Program, ways: readonly Way[] | '
 
   const client = startClient(program);
   const group = groupSettings(program);
+  const enableAutoCommit = !isExact && program.chance(0.8);
   const options: Options = {
     ...group,
     ...decoding(program, inputs),
     ...program.some({ maxPollRecords: 3, maxPartitionFetchBytes: 250, autoCommitIntervalMs: 50 }),
     ...(group.partitionAssignmentStrategy === 'own' && { assignors: [assignor(program, program.carelessness)] }),
-    enableAutoCommit: !isExact && program.chance(0.8),
+    enableAutoCommit,
   };
   const consumer = watched(program, 'Consumer', client.consumer(options));
   const [isMember, onRebalance] = [program.chance(0.85), rebalanceListener(program)];
   const attach = (): void => (isMember ? consumer.subscribe(['in'], onRebalance) : consumer.assign(partitionsOf('in')));
   attach();
-  if (isMember && program.chance(0.4)) void visitGroup(program, group);
+  const hasVisitor = isMember && program.chance(0.4);
+  if (hasVisitor) void visitGroup(program, group);
   program.actions.push(() => lookups(program, consumer), ...steering(program, consumer, attach));
   if (!isExact) program.actions.push(...commits(program, consumer, inputs));
   for (let count = program.pick([0, 1, 3]); count > 0; count--)
@@ -48,7 +50,11 @@ export async function consumerProgram(program: Program, ways: readonly Way[] | '
     await reader.runExactlyOnce(producer);
   };
   const reading = reader.restart(isExact ? [runExactlyOnce] : ways.map((way) => () => reader[way]()));
-  expectToSettle(program, 'the main function', reading);
+  expectToSettle(
+    program,
+    'the main function',
+    reading.then(() => (program.isClosing ? undefined : close(program, consumer))),
+  );
   await shutDown(program, [client, consumer], () => inputs.open().length === 0);
 
   if (isExact) await endTransactions(program);
@@ -56,6 +62,8 @@ export async function consumerProgram(program: Program, ways: readonly Way[] | '
   await inputs.readLetters();
   inputs.checkCommit(offsets);
   if (isExact) await inputs.checkExactlyOnce(offsets);
+  const isCalm = !(hasVisitor || program.hasActed || program.isDisturbed || program.isHurried);
+  if (isCalm && enableAutoCommit && `${ways}` === 'run') inputs.checkAllCommitted(offsets);
 }
 
 function groupSettings(program: Program): Options {

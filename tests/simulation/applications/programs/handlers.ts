@@ -10,12 +10,15 @@ export function deserializers(
   program: Program,
   inputs: Inputs,
   onFailure: (input: Input) => void,
+  timeoutMs?: number,
 ): { key: AsyncDeserializer<unknown>; value?: AsyncDeserializer<unknown> } {
-  const body = careless(program, 'deserializer', { isAwaited: true });
+  const body = careless(program, 'deserializer', { isAwaited: true, carelessness: 0.5 });
   const deserialize: AsyncDeserializer<unknown>['deserialize'] = (bytes, context) => {
     const input = inputs.find(context);
     program.check(`${bytes}`.includes(`"${input?.id}"`), 'a deserializer receives the original record', bytes, context);
+    const timer = input && timeoutMs ? program.runtime.timers.after(timeoutMs - 1, () => onFailure(input)) : undefined;
     return body([bytes], JSON.parse(`${bytes}`), (isOk, how) => {
+      timer?.cancel();
       if (input === undefined) return;
       if (!isOk) onFailure(input);
       if (how === 'returns nothing') input.isReplaced = true;

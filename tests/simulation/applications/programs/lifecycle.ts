@@ -77,7 +77,7 @@ export async function shutDown(
       program.isHurried = true;
       return closeAny();
     });
-  if (program.chance(0.5)) await program.sleep(program.moment());
+  if (program.chance(0.4)) await program.sleep(program.pick([0, 15]) + program.moment());
   else program.check(await program.until(() => program.isClosing || isFinished()), 'the work is finished');
   const closed = closeAny();
   if (program.chance(0.8)) await closed;

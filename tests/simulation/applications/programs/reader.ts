@@ -23,14 +23,16 @@ export class Reader {
     this.#handler = handler;
   }
 
-  /** Reads again after every error and `break`, until the program closes. */
+  /** Reads again after an error or a `break`, until the program closes or gives up. */
   async restart(ways: readonly (() => Promise<void>)[]): Promise<void> {
     const program = this.#program;
+    const givesUp = program.chance(0.25);
     for (let round = 0; !program.isClosing; round++) {
       finish(this.#left);
       await program
         .pick(ways)()
         .catch((error) => onError(program, 'reading', error));
+      if (givesUp && this.#inputs.all.some(({ wasDelivered }) => wasDelivered) && program.chance(0.5)) return;
       if (program.chance(0.7)) await program.sleep(program.moment() / 5 + round);
     }
   }

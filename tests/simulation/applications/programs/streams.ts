@@ -38,7 +38,10 @@ export async function streamsProgram(program: Program): Promise<void> {
       const app = watched(program, 'Streams', new program.sdk.Streams(topology, options));
       instances.push(app);
       app.on(program.pick(['state', 'tasks']), onEvent);
-      await app.start().then(app.ended).catch(ignore);
+      await app
+        .start()
+        .then(() => app.ended())
+        .catch(ignore);
       await program.sleep(100);
     }
   };
@@ -117,6 +120,9 @@ function topologyOf(program: Program, inputs: Inputs): Topology {
     value,
     timestamp: (record) => time(record.value, record, record.timestamp),
   });
+  const reduce = stepOf('reducer', false);
+  if (program.chance(0.3))
+    stream.groupByKey({ key, value: program.sdk.serdes.string() }).reduce((_, id) => reduce(id, id, id));
   for (const [name, add] of Object.entries(program.some(asynchronous, 0.3))) stream = add(stream, stepOf(name, true));
   stream
     .selectKey((record) => select(record.value, record, record.key))

@@ -1,7 +1,7 @@
 import type { KafkaError, Producer, Transaction } from '@naru/client';
 import { type Body, careless } from '../callbacks.ts';
 import { expectToSettle, watched } from '../calls.ts';
-import type { Fate } from '../model/sends.ts';
+import type { Fate, Send } from '../model/sends.ts';
 import { ignore, type Program } from '../program.ts';
 import { groupId } from '../stage.ts';
 import { startClient } from './lifecycle.ts';
@@ -65,7 +65,7 @@ class Transactions {
   }
 
   async withFunction(): Promise<void> {
-    const fate: Fate = { is: 'discarded' };
+    const fate: Fate = { is: 'discarded', isShared: true };
     const ended = this.#writer.producer.transaction(async (given) => {
       const transaction = watched(this.#program, 'Transaction', given);
       if (transaction.isActive() && transaction.timeoutMs > 0) await this.#fill(transaction, fate);
@@ -75,7 +75,7 @@ class Transactions {
   }
 
   async withObject(begin: () => Promise<Open>): Promise<void> {
-    const fate: Fate = { is: 'discarded' };
+    const fate: Fate = { is: 'discarded', isShared: true };
     const transaction = await begin().catch(ignore);
     if (!transaction) return;
     try {
@@ -93,7 +93,7 @@ class Transactions {
   async #fill(transaction: Open, fate: Fate): Promise<void> {
     const program = this.#program;
     for (let count = program.pick([1, 2]); count > 0; count--) {
-      const written = this.#writer.write(transaction, { fate, mayFail: true });
+      const written = this.#writer.write(transaction, { fate });
       if (program.chance(0.3)) await written;
     }
     if (program.chance(0.3)) {
@@ -105,14 +105,18 @@ class Transactions {
   }
 
   async #commit(fate: Fate, committed: Promise<void>): Promise<void> {
+    const program = this.#program;
+    const sends = (): Send[] => this.#writer.sends.all.filter((send) => send.fate === fate);
     await committed.catch((error?: KafkaError) => {
+      const hasReason = sends().some(({ mayFail }) => mayFail) || program.isDisturbed || program.isClosing;
+      program.check(hasReason || fate.is === 'discarded', 'a commit fails only for a reason', error);
       if (error?.name === 'TransactionAbortableError') fate.is = 'discarded';
       throw error;
     });
     fate.is = 'kept';
-    await this.#program.sleep(0);
-    for (const send of this.#writer.sends.all.filter((each) => each.fate === fate && each.sequence === 'calls'))
-      this.#program.check(send.outcome !== undefined && send.outcome !== 'definite', 'a commit is complete', send);
+    await program.sleep(0);
+    for (const send of sends().filter(({ sequence }) => sequence === 'calls'))
+      program.check(send.outcome !== undefined && send.outcome !== 'definite', 'a commit is complete', send);
   }
 
   async verifyOffsets(): Promise<void> {

@@ -54,13 +54,16 @@ export async function workerProgram(program: Program): Promise<void> {
 }
 
 function workerOptions(program: Program, inputs: Inputs): WorkerOptions<unknown, unknown> {
-  const rare = {
-    pauseOnOutage: { failedJobs: 2, probeIntervalMs: 100 },
-    rateLimit: { jobs: 3, perMs: 50 },
-    skipSuperseded: true,
-    jobTimeoutMs: 300,
-    signal: program.signal(),
-  };
+  const rare = program.some(
+    {
+      pauseOnOutage: { failedJobs: 2, probeIntervalMs: 100 },
+      rateLimit: { jobs: 3, perMs: 50 },
+      skipSuperseded: true,
+      jobTimeoutMs: 300,
+      signal: program.signal(),
+    },
+    0.25,
+  );
   return {
     groupId,
     topics: ['in'],
@@ -68,8 +71,8 @@ function workerOptions(program: Program, inputs: Inputs): WorkerOptions<unknown,
     retry: { attempts: program.pick([1, 2, 3]), backoffMs: program.pick([0, 50]) },
     deadLetter: program.pick([undefined, 'dead', deadLetterFunction(program, inputs)]),
     onSettled: listener(program, 'onSettled', { isAwaited: true }),
-    ...deserializers(program, inputs, (input) => (input.hasFailed = true)),
-    ...program.some(rare, 0.25),
+    ...deserializers(program, inputs, (input) => (input.hasFailed = true), rare.jobTimeoutMs),
+    ...rare,
   };
 }
 

@@ -152,12 +152,14 @@ export class Writer {
   *#generate(sends: Send[], given: Partial<Send>): Generator<ProducerRecord> {
     const sequence = `iterator ${this.sends.all.length}`;
     while (sends.length < 4) {
-      // The call fails as a whole if its iterator throws, or if the producer closes before the last record.
-      const [record, send] = this.draw({ ...given, sequence, mayFail: true });
+      const [record, send] = this.draw({ ...given, sequence });
       sends.push(send);
       yield record;
       if (this.#program.reusesArguments) change(record, true);
-      this.#iterator([], undefined);
+      this.#iterator([], undefined, (isOk) => {
+        // The call fails as a whole if its iterator throws.
+        for (const each of sends) each.mayFail ||= !isOk;
+      });
     }
   }
 
@@ -166,7 +168,7 @@ export class Writer {
     const sends: Send[] = [];
     const writer = this.producer.stream().getWriter();
     const write = async (): Promise<[]> => {
-      for (const record of this.#generate(sends, {})) await writer.write(record);
+      for (const record of this.#generate(sends, { fate: { is: 'kept', isShared: true } })) await writer.write(record);
       await writer.close();
       return [];
     };
