@@ -13,6 +13,7 @@ export interface Tier {
 
 /** The system tests that `npm test` runs in addition to the unit tests. */
 const smoke = [
+  'tests/simulation/applications/applications.test.ts',
   'tests/streams/golden.test.ts',
   'tests/connect/formats/golden.test.ts',
   'tests/compatibility/formats/formats.test.ts',

@@ -62,6 +62,12 @@ export const searches: readonly Search[] = [
     minutes: 3,
   },
   {
+    name: 'applications',
+    description: 'Generated careless applications of the SDK',
+    command: 'npm run sim:applications -- --from {seed} --programs 2000',
+    minutes: 3,
+  },
+  {
     name: 'properties',
     description: 'Property tests with new cases',
     command: 'NARU_TEST_SEED={seed} npm test',

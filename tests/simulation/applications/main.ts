@@ -11,6 +11,7 @@ Runs generated careless applications against a simulated broker, and checks the 
   --programs N   the number of programs (default 1000)
   --from SEED    the first seed (default 1)
   --seed SEED    runs one program, and prints it
+  --stacks       also prints the stacks of unexpected errors
   --kinds A,B    runs only the seeds of these kinds: ${kinds.join(', ')}
   --sdk SOURCE   takes the SDK from a release, such as 0.7.0, or from the directory of an installed checkout
   --reports N    the number of failed programs to print (default 1)`;
@@ -23,6 +24,7 @@ await runCommand(async () => {
     kinds: { type: 'string', default: kinds.join() },
     sdk: { type: 'string' },
     reports: { type: 'string', default: '1' },
+    stacks: { type: 'boolean' },
     help: { type: 'boolean' },
   });
   if (values.help) {
@@ -35,7 +37,7 @@ await runCommand(async () => {
   const release = Object.values(releases).find(({ version }) => version === values.sdk);
   const sdk = await loadSdk(release ? checkOutRelease(release) : values.sdk && resolve(values.sdk));
   const print = async (seed: number): Promise<number> => {
-    const { transcript = [], violations } = await runProgram(seed, sdk, true);
+    const { transcript = [], violations } = await runProgram(seed, sdk, values.stacks ? 'stacks' : 'transcript');
     const command = `npm run sim:applications -- --seed ${seed}${values.sdk ? ` --sdk ${values.sdk}` : ''}`;
     console.log([`${kindOf(seed)}: ${command}`, ...transcript, ''].join('\n'));
     return Number(violations.size > 0);

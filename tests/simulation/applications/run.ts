@@ -36,8 +36,11 @@ export async function loadSdk(root = join(import.meta.dirname, '../../..')): Pro
 }
 
 /** Runs the program of a seed on a new cluster. */
-export async function runProgram(seed: number, sdk: Sdk, isTraced = false): Promise<Program> {
-  const program = new Program(seed, sdk, await Stage.start(seed), isTraced);
+export async function runProgram(seed: number, sdk: Sdk, detail?: 'transcript' | 'stacks'): Promise<Program> {
+  // Stacks are slow. Dead letters also contain them, so a program would depend on its caller and its directory.
+  using _stacks = replace(Error, 'stackTraceLimit', detail === 'stacks' ? 10 : 0);
+  const program = new Program(seed, sdk, await Stage.start(seed), detail !== undefined);
+  using _console = replace(console, 'error', (line) => program.note('  standard error:', line));
   const onUnhandled = (error: unknown, promise?: object): void => {
     const isOwn = promise !== undefined && program.ownRejections.has(promise);
     program.check(isOwn, 'no error is left unhandled', error instanceof Error ? error.stack : error);
@@ -53,6 +56,12 @@ export async function runProgram(seed: number, sdk: Sdk, isTraced = false): Prom
   }
   for (const failure of program.stage.cluster.failures) onUnhandled(failure);
   return program;
+}
+
+function replace<T, Key extends keyof T>(target: T, key: Key, value: T[Key]): Disposable {
+  const former = target[key];
+  target[key] = value;
+  return { [Symbol.dispose]: () => (target[key] = former) };
 }
 
 /** The listeners of a test runner would fail the test for the program's own rejections. */

@@ -12,7 +12,12 @@ export function deserializers(
   onFailure: (input: Input) => void,
   timeoutMs?: number,
 ): { key: AsyncDeserializer<unknown>; value?: AsyncDeserializer<unknown> } {
-  const body = careless(program, 'deserializer', { isAwaited: true, carelessness: 0.5 });
+  // The manual forbids a deserializer to write to its bytes, because copying them would slow every consumer down.
+  const body = careless(program, 'deserializer', {
+    isAwaited: true,
+    carelessness: 0.5,
+    except: ['overwrites its bytes'],
+  });
   const deserialize: AsyncDeserializer<unknown>['deserialize'] = (bytes, context) => {
     const input = inputs.find(context);
     program.check(`${bytes}`.includes(`"${input?.id}"`), 'a deserializer receives the original record', bytes, context);

@@ -63,7 +63,8 @@ function streamsOptions(program: Program, inputs: Inputs): StreamsOptions {
     ...clientOptions(program),
     processingGuarantee: program.pick(['at_least_once', 'exactly_once_v2']),
     commitInterval: program.pick([20, 200]),
-    producer: producerSettings(program),
+    // The larger buffer has room for a dead letter.
+    producer: { ...producerSettings(program), ...program.some({ bufferMemory: 800 }) },
     ...program.pick([{ groupProtocol: 'classic', consumer: session }, { groupProtocol: 'streams' }]),
     ...program.some({ deadLetter: 'dead' }),
   };
@@ -138,13 +139,15 @@ async function verify(program: Program, inputs: Inputs, isExact: boolean): Promi
   const offsets = await stage.committed();
   await inputs.readLetters();
   skip(inputs.all.filter(({ isDone }) => isDone));
+  // A skipped record is processed out of order if a restart repeats it.
+  inputs.passesFailures = true;
   for (const { value } of await stage.read('out')) {
     const input = inputs.all.find(({ id, isSkipped }) => id === `${value}` && !isSkipped);
     if (input === undefined) continue;
-    // Without a transaction, a result can survive an outage in which an earlier one has expired.
-    if (isExact || !(program.isDisturbed || program.isHurried)) inputs.checkOrder(input, 'partition');
+    inputs.checkOrder(input, 'partition');
     input.isDone = true;
   }
+  inputs.passesFailures = false;
   inputs.checkCommit(offsets);
   if (isExact) await inputs.checkExactlyOnce(offsets);
 }
