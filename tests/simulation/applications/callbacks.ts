@@ -45,6 +45,7 @@ export interface CallbackOptions {
   /** The probability that the callback misbehaves at all. */
   readonly carelessness?: number;
   readonly errors?: readonly Error[];
+  /** What the manual forbids this callback to do. */
   readonly except?: readonly Behaviour[];
 }
 
@@ -97,7 +98,7 @@ export function change(value: unknown, overwritesBytes: boolean): unknown {
   if (value instanceof Uint8Array) return overwritesBytes ? value.fill(35) : Buffer.from('changed');
   if (typeof value !== 'object' || value === null || Object.isFrozen(value)) return value;
   if (value instanceof AbortSignal || value instanceof Error) return value;
-  if (value instanceof Map) value.clear();
+  if (value instanceof Map || value instanceof Set) value.clear();
   if (value instanceof Date) value.setTime(0);
   // The offset of a record may be an accessor of its class.
   for (const key of new Set([...Object.keys(value), ...('offset' in value ? ['offset'] : [])]))

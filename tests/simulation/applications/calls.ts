@@ -10,9 +10,10 @@ export function watched<T extends object>(program: Program, type: string, target
     get: (_, key) => {
       const member: unknown = Reflect.get(target, key);
       const name = `${type}.${typeof key === 'symbol' ? key.description?.replace(/^\w+\./, '') : key}`;
+      if (typeof member === 'function')
+        return (...values: unknown[]) => call(program, name, values, () => member.apply(target, values));
       program.used.add(name);
-      if (typeof member !== 'function') return member;
-      return (...values: unknown[]) => call(program, name, values, () => member.apply(target, values));
+      return member;
     },
   });
 }

@@ -34,6 +34,8 @@ export interface Input {
   isReplaced?: boolean;
 }
 
+const firstPartLength = 4;
+
 export type AnyRecord = ConsumerRecord<unknown, unknown>;
 
 /** The model of all readers: what the application has done with each record. */
@@ -43,6 +45,8 @@ export class Inputs {
   /** Whether the SDK may pass a failed record without telling the application, as with a dead letter topic. */
   passesFailures = false;
   readonly #program: Program;
+  /** Transaction markers leave gaps between the offsets. */
+  readonly #hasMarkers: boolean;
   readonly #keys: Serde<unknown>;
 
   constructor(program: Program) {
@@ -50,18 +54,31 @@ export class Inputs {
     this.#keys = serdes[keySerde]() as Serde<unknown>;
     this.#program = program;
     this.keySerde = keySerde;
+    this.#hasMarkers = program.chance(0.2);
     this.all = Array.from({ length: program.pick([6, 12, 20]) }, (_, index) => {
-      const [partition, offset] = [index % 2, index >> 1];
+      const [partition, offset] = [index % 2, (index >> 1) + Number(this.#hasMarkers && index >= firstPartLength)];
       return { id: `${partition}@${offset}`, partition, offset, key: program.pick([...keysBySerde[keySerde], null]) };
     });
-    program.note('the input has', { records: this.all.length, keySerde });
+    program.note('the input has', { records: this.all.length, keySerde, hasMarkers: this.#hasMarkers });
   }
 
+  /** Writes the records in two parts. The second part may arrive while the application runs. */
   async write(): Promise<void> {
-    await using producer = this.#program.stage.observer.producer({ key: this.#keys, batchSize: 250, lingerMs: 0 });
-    await producer.sendMany(
-      this.all.map(({ id, partition, key }) => ({ topic: 'in', partition, key, value: textOf(id), headers: { id } })),
-    );
+    const program = this.#program;
+    const transactionalId = this.#hasMarkers ? 'input' : '';
+    const producer = program.stage.observer.producer({ key: this.#keys, batchSize: 250, lingerMs: 0, transactionalId });
+    const records = this.all.map(({ id, partition, key }) => ({
+      topic: 'in',
+      partition,
+      key,
+      value: textOf(id),
+      headers: { id },
+    }));
+    const send = (part: typeof records): Promise<unknown> =>
+      this.#hasMarkers ? producer.transaction((transaction) => transaction.sendMany(part)) : producer.sendMany(part);
+    await send(records.splice(0, firstPartLength));
+    if (program.chance(0.7)) await send(records);
+    else program.sim.at(50 + program.moment() / 3, () => void send(records));
   }
 
   /** Finds the input of a record, a dead letter, or the context of a deserializer. */

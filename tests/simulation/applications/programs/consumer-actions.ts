@@ -45,7 +45,7 @@ export function steering(program: Program, consumer: AnyConsumer, attach: () => 
 /** Commits and seeks, with which the application itself decides what is processed. */
 export function commits(program: Program, consumer: AnyConsumer, inputs: Inputs): (() => unknown)[] {
   const ofFirst = inputs.all.filter(({ partition }) => partition === 0);
-  const firstOpen = (): bigint => BigInt(ofFirst.find(({ isDone }) => !isDone)?.offset ?? ofFirst.length);
+  const firstOpen = (): bigint => BigInt(ofFirst.find(({ isDone }) => !isDone)?.offset ?? 0);
   const drawOffsets = (): OffsetToCommit[] | undefined => {
     if (program.chance(0.5)) return [{ ...first(), offset: firstOpen(), metadata: '', leaderEpoch: 0 }];
     finish(inputs.all.filter(({ wasDelivered }) => wasDelivered));
@@ -70,6 +70,7 @@ export function commits(program: Program, consumer: AnyConsumer, inputs: Inputs)
     () => consumer.commitSync(drawOffsets(), { timeoutMs: 1_000 }),
     commitAsync,
     () => consumer.seek(first(), firstOpen()),
-    () => (program.chance(0.5) ? consumer.seekToBeginning([first()]) : seekToEnd()),
+    () => consumer.seekToBeginning([first()]),
+    seekToEnd,
   ];
 }

@@ -34,14 +34,15 @@ export async function consumerProgram(program: Program, ways: readonly Way[] | '
     enableAutoCommit,
   };
   const consumer = watched(program, 'Consumer', client.consumer(options));
-  const [isMember, onRebalance] = [program.chance(0.85), rebalanceListener(program)];
-  const attach = (): void => (isMember ? consumer.subscribe(['in'], onRebalance) : consumer.assign(partitionsOf('in')));
+  const [isMember, onRebalance] = [program.chance(0.8), rebalanceListener(program)];
+  const attach = (): void =>
+    isMember ? consumer.subscribe(program.pick([['in'], /^in$/]), onRebalance) : consumer.assign(partitionsOf('in'));
   attach();
   const hasVisitor = isMember && program.chance(0.4);
   if (hasVisitor) void visitGroup(program, group);
   program.actions.push(() => lookups(program, consumer), ...steering(program, consumer, attach));
   if (!isExact) program.actions.push(...commits(program, consumer, inputs));
-  for (let count = program.pick([0, 1, 3]); count > 0; count--)
+  for (let count = program.pick([0, 2, 6]); count > 0; count--)
     void program.sleep(program.moment()).then(() => (program.isClosing ? undefined : program.act()));
 
   const reader = new Reader(program, consumer, inputs, new Handler(program, client));

@@ -12,7 +12,6 @@ export function deserializers(
   onFailure: (input: Input) => void,
   timeoutMs?: number,
 ): { key: AsyncDeserializer<unknown>; value?: AsyncDeserializer<unknown> } {
-  // The manual forbids a deserializer to write to its bytes, because copying them would slow every consumer down.
   const body = careless(program, 'deserializer', {
     isAwaited: true,
     carelessness: 0.5,

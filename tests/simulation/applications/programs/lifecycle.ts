@@ -12,8 +12,7 @@ export interface Closable {
 }
 
 export function clientOptions(program: Program, protocol = program.pick(['naru', 'kafka'])): ClientOptions {
-  const except = ['calls the client', 'awaits the client'] as const;
-  const body = careless(program, 'logger', { carelessness: 0.05, except });
+  const body = careless(program, 'logger', { carelessness: 0.1 });
   const log = (fields: { err?: unknown }, message: string): unknown => {
     program.note(`  log: ${message}`, ...(fields.err ? [fields.err] : []));
     return body([], undefined);

@@ -1,9 +1,9 @@
-import type { ScheduleCallOptions, ScheduleOptions } from '@naru/client';
+import type { ScheduleOptions } from '@naru/client';
 import type { Send } from '../model/sends.ts';
 import { ignore, type Program } from '../program.ts';
 import { clientOptions, startClient } from './lifecycle.ts';
 import { produce } from './producers.ts';
-import { Writer } from './writer.ts';
+import { drawLimits, Writer } from './writer.ts';
 
 export async function scheduleProgram(program: Program): Promise<void> {
   await program.stage.createTopics('out', 'other');
@@ -15,12 +15,11 @@ export async function scheduleProgram(program: Program): Promise<void> {
   const at = program.runtime.clock.wallMs() + 400;
   /** The sends whose id no later call has used. */
   const replaceable: Send[] = [];
-  const drawLimits = (): ScheduleCallOptions | undefined =>
-    program.chance(0.3) ? program.some({ timeoutMs: 1 + program.moment(), signal: program.signal() }, 0.7) : undefined;
 
   const schedule = async (): Promise<void> => {
     const former = program.chance(0.2) ? replaceable.pop() : undefined;
-    const limits = drawLimits();
+    const limits = drawLimits(program);
+    const timestamp = program.chance(0.1) ? at : undefined;
     const rule = program.pick([{ everyMs: 500 }, { cron: '* * * * * *', timeZone: 'UTC' }]);
     const timing = program.pick<ScheduleOptions>([
       { at: new Date(at) },
@@ -29,11 +28,11 @@ export async function scheduleProgram(program: Program): Promise<void> {
     ]);
     const [record, send] = writer.draw({
       ...(former && { topic: former.topic }),
-      timestamp: undefined,
+      timestamp,
       sequence: timing.at ? 'scheduled' : `scheduled ${sends.all.length}`,
       notBeforeMs: timing.at ? at : program.stage.cluster.client.runtime.clock.wallMs() + (timing.delayMs ?? 0),
       repeats: 'reschedule' in timing,
-      mayFail: limits !== undefined || protocol === 'kafka',
+      mayFail: limits !== undefined || timestamp !== undefined || protocol === 'kafka',
     });
     const result = producer.schedule(record, { ...timing, ...limits, id: (former ?? send).id });
     if (former === undefined) replaceable.push(send);
@@ -45,10 +44,10 @@ export async function scheduleProgram(program: Program): Promise<void> {
   };
   const cancel = (): Promise<void> | undefined => {
     const send = replaceable.pop();
-    return send && withdraw(send, () => producer.cancelScheduled(send.topic, send.id, drawLimits()));
+    return send && withdraw(send, () => producer.cancelScheduled(send.topic, send.id, drawLimits(program)));
   };
-  program.actions.push(schedule, cancel, cancel, () => writer.write());
-  await produce(program, client, writer, schedule);
+  program.actions.push(schedule, cancel, () => writer.write());
+  await produce(program, client, writer, () => (program.chance(0.4) && cancel()) || schedule());
   await program.sleep(1_500);
   await sends.verify();
 }

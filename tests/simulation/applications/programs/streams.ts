@@ -1,7 +1,7 @@
 import type { KStream, Streams, StreamsOptions, Topology } from '@naru/streams';
 import { careless, listener } from '../callbacks.ts';
 import { watched } from '../calls.ts';
-import { type Input, Inputs, skip } from '../model/inputs.ts';
+import { type Input, Inputs, isBelow, skip } from '../model/inputs.ts';
 import { ignore, type Program } from '../program.ts';
 import { groupId, session } from '../stage.ts';
 import { type Closable, clientOptions, disturb, shutDown } from './lifecycle.ts';
@@ -48,13 +48,13 @@ export async function streamsProgram(program: Program): Promise<void> {
   void keepRunning();
   if (program.chance(0.3)) void program.sleep(program.moment()).then(keepRunning);
   program.actions.push(() => program.pick(instances).metrics());
-  let committedCount = 0;
-  stage.onCommit(([first = 0, second = 0]) => (committedCount = first + second));
+  let isFinished = false;
+  stage.onCommit((offsets) => (isFinished = inputs.all.every((input) => isBelow(input, offsets))));
   const all: Closable = {
     close: (limit) => Promise.all(instances.map((app) => app.close({ ...limit }))).then(ignore),
     [Symbol.asyncDispose]: () => all.close(),
   };
-  await shutDown(program, [all], () => committedCount === inputs.all.length);
+  await shutDown(program, [all], () => isFinished);
   await verify(program, inputs, options.processingGuarantee === 'exactly_once_v2');
 }
 

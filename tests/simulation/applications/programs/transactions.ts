@@ -18,10 +18,10 @@ export async function transactionProgram(program: Program): Promise<void> {
   const writer = new Writer(program, client, transactional);
   const transactions = new Transactions(program, writer);
   if (program.chance(0.5)) void writer.producer.initTransactions();
+  const begin = async (): Promise<Open> => watched(program, 'Transaction', await writer.producer.transaction());
   let last = Promise.resolve();
   const step = program.pick([
-    () => transactions.withFunction(),
-    () => transactions.withObject(async () => watched(program, 'Transaction', await writer.producer.transaction())),
+    () => (program.chance(0.5) ? transactions.withFunction() : transactions.withObject(begin)),
     // Java's methods do not name their transaction, so they cannot overlap.
     () => (last = last.then(() => transactions.withObject(() => beginAsInJava(writer.producer)))),
   ]);
@@ -80,6 +80,7 @@ class Transactions {
     if (!transaction) return;
     try {
       await this.#fill(transaction, fate);
+      if (this.#program.chance(0.25)) throw new Error('the application aborts');
       fate.is = 'unknown';
       await this.#commit(fate, transaction.commit());
     } catch {
@@ -96,7 +97,7 @@ class Transactions {
       const written = this.#writer.write(transaction, { fate });
       if (program.chance(0.3)) await written;
     }
-    if (program.chance(0.3)) {
+    if (program.chance(0.5)) {
       const offset = 100n * BigInt(this.#offsets.push(fate) - 1);
       const group = { groupId, memberId: '', generation: -1, groupInstanceId: '', life: 0 };
       void transaction.sendOffsets([{ topic: 'in', partition: 0, offset, metadata: '', leaderEpoch: 0 }], group);

@@ -62,7 +62,7 @@ function workerOptions(program: Program, inputs: Inputs): WorkerOptions<unknown,
       jobTimeoutMs: 300,
       signal: program.signal(),
     },
-    0.25,
+    0.35,
   );
   return {
     groupId,

@@ -6,6 +6,7 @@ import type {
   ProducerRecord,
   RecordMetadata,
   SendManyError,
+  SendOptions,
 } from '@naru/client';
 import { type Body, careless, change } from '../callbacks.ts';
 import { expectToSettle, watched } from '../calls.ts';
@@ -20,6 +21,11 @@ export function producerSettings(program: Program): ProducerOptions<Text, Text> 
   // The small buffer is full with about four records.
   const memory = program.pick([{}, { batchSize: 150 }, { batchSize: 150, bufferMemory: 300 }]);
   return { deliveryTimeoutMs: 4_000, maxBlockMs: 4_000, lingerMs: program.pick([0, 5, 30]), ...memory };
+}
+
+export function drawLimits(program: Program): SendOptions | undefined {
+  if (program.chance(0.65)) return undefined;
+  return program.some({ timeoutMs: 1 + program.moment(), signal: program.signal() }, 0.8);
 }
 
 /** A producer with careless callbacks, and the ways to send. Each way reports its result to the model. */
@@ -43,7 +49,8 @@ export class Writer {
   }
 
   #callbacks(): ProducerOptions<Text, Text> {
-    const [serializer, partitioner] = [careless(this.#program, 'serializer'), careless(this.#program, 'partitioner')];
+    const serializer = careless(this.#program, 'serializer');
+    const partitioner = careless(this.#program, 'partitioner', { except: ['overwrites its bytes'] });
     const blaming = <T>(value: unknown, body: Body, values: unknown[], correct: T): T => {
       const send = this.sends.find(value);
       let result: T | undefined;
@@ -95,7 +102,7 @@ export class Writer {
       key: key && text(key),
       value: text(id),
       ...(partition !== undefined && { partition }),
-      ...(send.timestamp !== undefined && { timestamp }),
+      ...(send.timestamp !== undefined && { timestamp: send.timestamp }),
       ...(send.hasHeader && { headers: headers as HeadersInput }),
     };
     return [record, send];
@@ -108,10 +115,9 @@ export class Writer {
   }
 
   #send(target: Target, given: Partial<Send>): Promise<void> {
-    const program = this.#program;
-    const limits = program.chance(0.2) && program.some({ timeoutMs: 1 + program.moment(), signal: program.signal() });
+    const limits = drawLimits(this.#program);
     const [record, send] = this.draw({ ...given, ...(limits && { mayFail: true }) });
-    return (limits ? target.send(record, limits) : target.send(record)).then(
+    return target.send(record, limits).then(
       (metadata) => this.sends.succeed(send, metadata),
       (error) => this.sends.fail(send, error, limits && error === limits.signal?.reason ? 'definite' : undefined),
     );
@@ -133,7 +139,8 @@ export class Writer {
   #sendArray(target: Target, given: Partial<Send>): Promise<void> {
     const drawn = Array.from({ length: this.#program.pick([0, 2, 4, 9]) }, () => this.draw(given));
     const sends = drawn.map(([, send]) => send);
-    return this.#settleAll(sends, target.sendMany(drawn.map(([record]) => record)));
+    const records = drawn.map(([record]) => record);
+    return this.#settleAll(sends, target.sendMany(this.#program.chance(0.8) ? records : new Set(records)));
   }
 
   #sendIterator(target: Target, given: Partial<Send>): Promise<void> {
@@ -163,12 +170,14 @@ export class Writer {
     }
   }
 
-  /** Writes to the producer's stream, which may hold a record until its `write` resolves. */
   stream(): Promise<void> {
     const sends: Send[] = [];
     const writer = this.producer.stream().getWriter();
     const write = async (): Promise<[]> => {
-      for (const record of this.#generate(sends, { fate: { is: 'kept', isShared: true } })) await writer.write(record);
+      for (const record of this.#generate(sends, { fate: { is: 'kept', isShared: true } })) {
+        const accepted = writer.write(record).catch(ignore);
+        if (this.#program.chance(0.5)) await accepted;
+      }
       await writer.close();
       return [];
     };
