@@ -32,6 +32,8 @@ export interface Input {
   hasFailed?: boolean;
   /** A callback has replaced the value, so the model does not know it. */
   isReplaced?: boolean;
+  /** A function of Streams has changed its argument, which shares its bytes and headers with the dead letter. */
+  sharesChanges?: boolean;
 }
 
 const firstPartLength = 4;
@@ -132,10 +134,12 @@ export class Inputs {
   async readLetters(): Promise<void> {
     const context: SerializeContext = { topic: 'in', part: 'key', headers: [] };
     for (const letter of await this.#program.stage.read('dead')) {
-      const input = this.find(letter);
+      const origin = (part: string): unknown => letter.headers.find(([name]) => name.endsWith(part))?.[1];
+      const input = this.all.find(({ id }) => id === `${origin('.partition')}@${origin('.offset')}`);
       const key = input === undefined || input.key === null ? null : this.#keys.serialize(input.key, context);
-      const isOriginal = `${letter.value}` === textOf(input?.id) && letter.key?.join() === key?.join();
-      this.#program.check(isOriginal, 'a dead letter has the original content', letter);
+      const isOriginal =
+        `${letter.value}` === textOf(input?.id) && letter.key?.join() === key?.join() && this.find(letter) === input;
+      this.#program.check(isOriginal || !!input?.sharesChanges, 'a dead letter has the original content', letter);
       if (input === undefined) continue;
       this.checkLetter(input, letter.headers.join(' '));
       input.isDone = true;

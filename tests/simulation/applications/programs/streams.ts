@@ -1,5 +1,5 @@
 import type { KStream, Streams, StreamsOptions, Topology } from '@naru/streams';
-import { careless, listener } from '../callbacks.ts';
+import { type Behaviour, careless, listener } from '../callbacks.ts';
 import { watched } from '../calls.ts';
 import { type Input, Inputs, isBelow, skip } from '../model/inputs.ts';
 import { ignore, type Program } from '../program.ts';
@@ -10,6 +10,8 @@ import { producerSettings } from './writer.ts';
 type Stream = KStream<unknown, string>;
 /** The body of a function of the topology, which is called for the record with this id. */
 type Step = <T>(id: string, argument: unknown, result: T) => T;
+
+const isChange = (how?: Behaviour): boolean => how === 'changes its argument' || how === 'overwrites its bytes';
 
 const asynchronous = {
   filter: (stream, step) => stream.filter((record) => step(record.value, record, true)),
@@ -75,7 +77,9 @@ function streamsOptions(program: Program, inputs: Inputs): StreamsOptions {
       const failed = inputs.all.filter(
         ({ id, hasFailed }) => hasFailed && id === `${source?.partition}@${source?.offset}`,
       );
-      const result = body([source, record], action);
+      const result = body([record], action, (_, how) => {
+        for (const input of failed) input.sharesChanges ||= isChange(how);
+      });
       if (result === 'skip' && settings.deadLetter === undefined) skip(failed);
       return result;
     };
@@ -100,8 +104,10 @@ function topologyOf(program: Program, inputs: Inputs): Topology {
       program.note(`  ${name} receives`, id);
       const returned = body([argument], result, (isOk, how) => {
         input.hasFailed ||= !isOk;
+        input.sharesChanges ||= isChange(how);
         // The function has changed or dropped its own record. It must not affect any other.
-        if (isOk && /nothing|argument|bytes/.test(how ?? '')) input.hasFailed = input.isDone = input.isSkipped = true;
+        if (isOk && (isChange(how) || how === 'returns nothing'))
+          input.hasFailed = input.isDone = input.isSkipped = true;
       });
       input.hasFailed ||= !isAwaited && returned !== result;
       return returned;
