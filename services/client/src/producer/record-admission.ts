@@ -6,6 +6,7 @@ import { IllegalStateError, RecordTooLargeError, SerializationError, TimeoutErro
 import type { Serializer } from '../serialization/serde.ts';
 import type { OutgoingRecord } from './accumulator.ts';
 import { IgnoredOptions } from './ignored-options.ts';
+import type { PartitionFunction } from './partitioner.ts';
 import type { SendOptions } from './producer-options.ts';
 import type { ProducerRecord, RecordMetadata } from './producer-record.ts';
 import { RecordEncoder } from './record-encoder.ts';
@@ -20,6 +21,7 @@ export interface AdmissionParts<K, V> {
   readonly config: ProducerConfig;
   readonly keySerializer: Serializer<K> | undefined;
   readonly valueSerializer: Serializer<V> | undefined;
+  readonly partitioner: PartitionFunction | undefined;
   readonly queues: SendQueues;
   readonly sender: Sender;
   readonly notify: Notify;
@@ -43,7 +45,8 @@ export class RecordAdmission<K, V> {
   readonly #recordBytesLimit: number;
   readonly #ignored: IgnoredOptions;
   readonly #notify: Notify;
-  /** The record that is serialized, but not copied yet. */
+  readonly #hasPartitioner: boolean;
+  /** The record that the application's partitioner is placing. */
   #uncopied: OutgoingRecord | undefined;
   #hasWarnedOfMissingValue = false;
 
@@ -54,6 +57,7 @@ export class RecordAdmission<K, V> {
     this.#queues = parts.queues;
     this.#sender = parts.sender;
     this.#notify = parts.notify;
+    this.#hasPartitioner = parts.partitioner !== undefined;
     this.#transactions = parts.transactions;
     this.#encoder = new RecordEncoder(parts.keySerializer, parts.valueSerializer, (topic) => this.#onNoValue(topic));
     this.#ignored = new IgnoredOptions(parts.cluster.logger);
@@ -120,8 +124,9 @@ export class RecordAdmission<K, V> {
     let settle = callback;
     try {
       if (this.#transactions !== undefined) settle = this.#transactions.admit(transaction, callback);
-      this.#uncopied = this.#outgoing(record, settle);
-      return this.#queues.add(this.#uncopied, list);
+      const outgoing = this.#outgoing(record, settle);
+      if (this.#hasPartitioner) this.#uncopied = outgoing;
+      return this.#queues.add(outgoing, list);
     } catch (error) {
       const failure = asSendError(error, record?.topic);
       queueMicrotask(() => this.#notify(settle, failure));
