@@ -82,8 +82,8 @@ export const workerMutants: readonly Mutant[] = [
   {
     name: 'wait-for-a-silent-leader-after-the-limit',
     file: `${worker}worker.ts`,
-    line: 'const untilMs = Math.min(dueMs, this.#abortedMs) + closeGraceMs;',
-    wrong: 'const untilMs = this.#abortedMs + closeGraceMs;',
+    line: 'const untilMs = Math.min(dueMs, this.#abortedMs) + this.#graceMs;',
+    wrong: 'const untilMs = this.#abortedMs + this.#graceMs;',
     guard: 'worker',
     test: applications,
   },

@@ -62,6 +62,16 @@ describe.each(sdkProtocols)('protocol %s', (protocol) => {
     await settles('sends released', 'aborts released', 'fails rejected');
   });
 
+  scenario('a later close shortens the wait for a silent coordinator', async (stage, { sim }) => {
+    const { worker } = startWorker(on(sim.addNode('app'), stage, { protocol }), 'missing');
+    await eventually(stage, () => assert.equal(worker.health().status, 'stable'));
+    sim.network.isolate('app');
+    await Promise.race([worker.close(), stage.pause(10)]);
+    const sinceMs = sim.nowMs;
+    await worker.close({ timeoutMs: 500 });
+    expect(sim.nowMs - sinceMs).toBeLessThan(520);
+  });
+
   scenario('close ends in time in an outage', async (stage, { sim }) => {
     const handlers = {
       idle: () => {},

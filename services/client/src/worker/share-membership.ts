@@ -4,7 +4,6 @@ import { backoffMs, sleep } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import { CoordinatorLink } from '../cluster/coordinator-link.ts';
 import { joinProblemOptions } from '../consumer/groups/join-problems.ts';
-import { until } from '../consumer/groups/processed-commits.ts';
 import { InconsistentGroupProtocolError, type KafkaError, NetworkError, UnsupportedVersionError } from '../errors.ts';
 import { errorFromCode, errorFromRpc } from '../errors-from-wire.ts';
 
@@ -54,13 +53,13 @@ export class ShareMembership {
     }
   }
 
-  /** If the coordinator does not respond by the deadline, the membership ends with its session timeout. */
-  async leave(deadlineMs: number): Promise<void> {
+  /** If the coordinator does not respond before `expired`, the membership ends with its session timeout. */
+  async leave(expired: Promise<void>): Promise<void> {
     this.#left.abort();
     // A join that is in flight must not arrive after the request to leave.
     const leave = (): Promise<unknown> => this.#lastCall.then(() => this.#send(-1));
-    if (this.#link.nodeId >= 0) await until(this.#cluster, leave(), deadlineMs);
-    await until(this.#cluster, this.#link.close(), deadlineMs);
+    if (this.#link.nodeId >= 0) await Promise.race([leave(), expired]).catch(() => undefined);
+    await Promise.race([this.#link.close(), expired]);
   }
 
   async #send(memberEpoch: number): Promise<shares.ShareGroupHeartbeatResponse> {

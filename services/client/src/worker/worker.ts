@@ -49,10 +49,12 @@ const tickMs = 250;
 /** A check that is this late shows that the process was not running. */
 const stallMsMin = 1_000;
 /**
- * Beyond its time limit, `close` waits until a broker has been silent for this long. A job that is not returned would
- * count as if it had crashed its worker.
+ * Beyond its time limit, `close` waits until a broker has been silent for as long as that limit, within this range. A
+ * job that is not returned would count as if it had crashed its worker.
  */
-const closeGraceMs = 1_000;
+const closeGrace = { minMs: 250, maxMs: 1_000 } as const;
+/** The longest wait for the coordinator to confirm that the worker has left. */
+const leaveMsMax = 5_000;
 
 /**
  * Runs the records of topics as jobs, which it shares with the other members of a share group. Each job runs at least
@@ -83,6 +85,9 @@ export class Worker<K = Buffer, V = Buffer> {
   #closeByMs: number | undefined;
   /** When the close began, or a leader has last confirmed an outcome. */
   #confirmedMs = 0;
+  #graceMs: number = closeGrace.maxMs;
+  /** Ends the steps of the close that follow the last job. */
+  #leaveLimit: Alarm | undefined;
   #abortedMs: number | undefined;
   #error: KafkaError | undefined;
   #onDrained: (() => void) | undefined;
@@ -285,6 +290,8 @@ export class Worker<K = Buffer, V = Buffer> {
     if (this.#closeByMs === undefined) this.#confirmedMs = nowMs;
     const byMs = nowMs + (timeoutMs ?? closeTimeoutMs);
     this.#closeByMs = Math.min(this.#closeByMs ?? byMs, byMs);
+    this.#graceMs = Math.max(closeGrace.minMs, Math.min(this.#graceMs, byMs - nowMs));
+    this.#leaveLimit?.by(this.#leaveByMs);
     this.#queue.close();
     this.#runner.close();
     this.#wake();
@@ -300,12 +307,16 @@ export class Worker<K = Buffer, V = Buffer> {
       for (const session of sessions) {
         // The close has withdrawn the demands, so their responses are due regardless of their waiting time.
         const dueMs = Math.min(session.dueMs, session.hasDemand ? this.#confirmedMs : Infinity);
-        const untilMs = Math.min(dueMs, this.#abortedMs) + closeGraceMs;
+        const untilMs = Math.min(dueMs, this.#abortedMs) + this.#graceMs;
         if (nowMs >= untilMs) session.close(reason);
         else this.#alarm.by(untilMs);
       }
     } else this.#alarm.by(byMs);
     if (this.#queue.runningCount === 0 && sessions.every((session) => session.isClosed)) this.#onDrained?.();
+  }
+
+  get #leaveByMs(): number {
+    return Math.max(this.#closeByMs ?? 0, this.#confirmedMs + this.#graceMs);
   }
 
   async #closeWhenDrained(): Promise<void> {
@@ -315,10 +326,14 @@ export class Worker<K = Buffer, V = Buffer> {
     });
     this.#alarm.close();
     this.#tick(cluster.nowMs());
-    const byMs = Math.max(this.#closeByMs ?? 0, this.#confirmedMs + closeGraceMs);
-    await this.#membership.leave(Math.min(byMs, cluster.nowMs() + 5 * closeGraceMs));
+    const expired = new Promise<void>((resolve) => {
+      this.#leaveLimit = new Alarm(cluster.runtime.clock, cluster.runtime.timers, () => resolve());
+      this.#leaveLimit.by(Math.min(this.#leaveByMs, cluster.nowMs() + leaveMsMax));
+    });
+    await this.#membership.leave(expired);
     // A letter that is still unsent belongs to a job that the group will deliver again.
     await Promise.allSettled(producers.map((producer) => producer.close({ timeoutMs: 0 })));
-    await until(cluster, cluster.close(), byMs);
+    await Promise.race([cluster.close(), expired]);
+    this.#leaveLimit?.close();
   }
 }
