@@ -183,6 +183,15 @@ test('an iterator is read lazily, and shares the event loop', async () => {
   expect([delays.length, Math.max(...delays) < 10]).toEqual([100, true]);
 });
 
+test('close ends the search for the transaction coordinator', async () => {
+  const { cluster, producer } = await setUp('unknown topic', { transactionalId: 'shop' });
+  cluster.simulation.network.isolate(clientHost);
+  const initialized = producer.initTransactions().catch(String);
+  await cluster.simulation.runFor(100);
+  await cluster.run(producer.close({ timeoutMs: 0 }), 10);
+  expect(await cluster.run(initialized, 10)).toContain('the producer is closed');
+});
+
 test('a transaction succeeds only when it is committed', async () => {
   const { cluster, producer, log } = await setUp('known topic', { transactionalId: 'shop' });
   await cluster.run(producer.transaction((t) => void [t.sendMany(records(3)), t.commit()]));

@@ -1,6 +1,8 @@
+import { setMaxListeners } from 'node:events';
 import { errorCodes } from '@naru/kafka-protocol';
 import { brokerMethods, type groups, transactionMethods, type UnaryMethod } from '@naru/rpc';
 import { sleep } from '@naru/runtime';
+import { abortable } from '../../abortable.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { CoordinatorLink } from '../../cluster/coordinator-link.ts';
 import type { ProducerConfig } from '../../config.ts';
@@ -37,6 +39,7 @@ export class TransactionCalls {
   constructor(cluster: Cluster, config: ProducerConfig) {
     this.#cluster = cluster;
     this.#config = config;
+    setMaxListeners(0, this.#closing.signal);
     this.#coordinator = new CoordinatorLink(cluster, { kind: 'transaction', id: config['transactional.id'] });
   }
 
@@ -142,7 +145,8 @@ export class TransactionCalls {
     for (let count = 1; ; count++) {
       try {
         const leftMs = Math.max(1, deadlineMs - this.#cluster.nowMs());
-        const result = await attempt(Math.min(leftMs, config['request.timeout.ms']));
+        // The search for the coordinator does not observe the signal.
+        const result = await abortable(attempt(Math.min(leftMs, config['request.timeout.ms'])), this.#closing.signal);
         if (count > 1) problems.clear(name);
         return result;
       } catch (cause) {
