@@ -103,6 +103,32 @@ test.each([
   expect(clusterId).toBe(current.brokers[0]?.publisher.image.clusterId);
 });
 
+test('a cluster that is recreated at an IP address is followed at once, whatever it advertises', async () => {
+  const stage = new AddressStage({});
+  const [, current] = [await stage.start('', (id) => `192.0.2.${id}`), await stage.start('x')];
+  const addresses = ['192.0.2.1', '192.0.2.2', '192.0.2.3'];
+  stage.point(addresses, (address) => `b${address.at(-1)}`);
+  const producer = stage.client({ bootstrapServers: '192.0.2.1:9092' }).producer();
+  await stage.sim.complete(sendToAll(producer));
+  stage.point(addresses, (address) => `xb${address.at(-1)}`);
+  await stage.sim.complete(sendToAll(producer), 2_000);
+  expect(current.ends()).toEqual([1, 1, 1]);
+});
+
+test('a running client returns to its former cluster only until a slow lookup ends', async () => {
+  const stage = new AddressStage({});
+  const { sim } = stage;
+  const [former, current] = [await stage.start(), await stage.start('x', sameNames)];
+  const producer = stage.client().producer();
+  await sim.complete(sendToAll(producer));
+  sim.network.dns.delayMs = 1_000;
+  stage.point(brokerNames, moved);
+  await sim.complete(sendToAll(producer));
+  await sim.runFor(2_000);
+  await sim.complete(sendToAll(producer), 10_000);
+  expect([...former.ends(), ...current.ends()]).toEqual([2, 2, 2, 1, 1, 1]);
+});
+
 test('a short program looks up only the names that it uses, and a longer one those of all brokers', async () => {
   const stage = new AddressStage({});
   const { sim } = stage;

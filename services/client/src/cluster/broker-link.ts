@@ -4,7 +4,8 @@ import { type Address, formatAddress, type Random, type Runtime, sleep, type Tim
 import { DisconnectError, IllegalStateError } from '../errors.ts';
 import type { Authenticate } from './authentication.ts';
 import { jitteredBackoffMs } from './backoff.ts';
-import { covers } from './expected-broker.ts';
+import { covers, type ExpectedBroker } from './expected-broker.ts';
+import type { ProxyDetector } from './proxy-detector.ts';
 import type { Connector } from './transport.ts';
 import { verifyBroker } from './verify-broker.ts';
 
@@ -13,9 +14,15 @@ const firstAttemptMs = 3_000;
 const denialsMsMax = 2_000;
 
 export interface PeerRules {
+  readonly proxies: ProxyDetector;
   /** Undefined if there is nothing to verify. */
-  expectedAt(address: Address, brokerId: number | undefined): NodeIdentity | undefined;
-  onWrongPeer(): void;
+  expectedAt(address: Address, brokerId: number | undefined): ExpectedBroker | undefined;
+  /** Calls `dial`, and again after a `WrongPeerError` that a remembered address or a proxy could explain. */
+  reach<Result>(
+    address: Address,
+    brokerId: number,
+    dial: (expected: ExpectedBroker | undefined) => Promise<Result>,
+  ): Promise<Result>;
 }
 
 export interface LinkSettings {
@@ -41,6 +48,8 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
   #connecting: Promise<Channel> | undefined;
   /** Whom the open connection is known to reach. */
   #verified: NodeIdentity | undefined;
+  /** The particular broker that a caller has last asked for. */
+  #brokerId = -1;
   readonly #denials = new RoleDenials(denialsMsMax);
   /** True if the broker recently failed to respond in time. Other brokers are preferred until it responds. */
   isSuspect = false;
@@ -85,6 +94,7 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
    * Concurrent callers share one attempt. Waits for `pauseMs` first.
    */
   connect(brokerId?: number): Promise<Channel> {
+    this.#brokerId = brokerId ?? this.#brokerId;
     // The connection may already be closed while its close callback is still pending.
     if (this.#channel?.closed) this.#onClose(this.#channel);
     if (this.#channel !== undefined && this.isReady(brokerId)) return Promise.resolve(this.#channel);
@@ -105,23 +115,22 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
       await verifyBroker(channel, expected, this.#settings.connectTimeoutMs);
     } catch (error) {
       this.reset();
+      if (error instanceof WrongPeerError) return this.#open(brokerId);
       throw error;
     }
+    this.#settings.peers?.proxies.onMatch(brokerId ?? -1);
     this.#verified = expected;
     return channel;
   }
 
   async #open(brokerId: number | undefined): Promise<Channel> {
     if (this.pauseMs > 0) await sleep(this.#runtime.timers, this.pauseMs, this.#closing.signal);
-    const expected = this.#settings.peers?.expectedAt(this.address, brokerId);
     let channel: Channel;
     try {
-      channel = await this.#connector.connect(this.address, this.#attemptMs, expected);
-      await verifyBroker(channel, expected, this.#attemptMs, () => this.#authenticate(channel));
+      channel = await (this.#settings.peers?.reach(this.address, brokerId ?? -1, this.#dial) ?? this.#dial(undefined));
       channel.shareCalls();
     } catch (error) {
       this.#pause();
-      if (error instanceof WrongPeerError) this.#settings.peers?.onWrongPeer();
       throw error;
     }
     if (this.#closing.signal.aborted) {
@@ -129,11 +138,18 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
       throw closedError(this.address);
     }
     this.#channel = channel;
-    this.#verified = expected;
     this.#denials.clear();
     channel.onClose(() => this.#onClose(channel));
     return channel;
   }
+
+  readonly #dial = async (expected: ExpectedBroker | undefined): Promise<Channel> => {
+    this.#closing.signal.throwIfAborted();
+    const channel = await this.#connector.connect(this.address, this.#attemptMs, expected);
+    await verifyBroker(channel, expected, this.#attemptMs, () => this.#authenticate(channel));
+    this.#verified = expected;
+    return channel;
+  };
 
   /** Authenticates, and re-authenticates on the same connection before the session expires. */
   async #authenticate(channel: Channel): Promise<void> {
@@ -179,7 +195,9 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
    * the broker keeps denying that role. While the link `isBusy`, the outcome of other requests would become unknown.
    */
   checkRole(response: unknown, isBusy = false): void {
-    if (this.#denials.record(response, this.#runtime.clock.monotonicMs()) && !isBusy) this.reset();
+    if (!this.#denials.record(response, this.#runtime.clock.monotonicMs()) || isBusy) return;
+    this.#settings.peers?.proxies.onRoleDenied(this.#brokerId);
+    this.reset();
   }
 
   /** Closes an unresponsive connection. All pending calls on the connection fail. */

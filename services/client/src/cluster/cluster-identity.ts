@@ -1,9 +1,11 @@
-import { brokerMethods, type NodeIdentity } from '@naru/rpc';
+import { brokerMethods, WrongPeerError } from '@naru/rpc';
 import type { Address } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
 import type { BrokerLink, PeerRules } from './broker-link.ts';
 import type { ClusterContext } from './cluster-context.ts';
+import type { ExpectedBroker } from './expected-broker.ts';
 import { firstResponse } from './first-response.ts';
+import { ProxyDetector } from './proxy-detector.ts';
 
 const searchPauseMs = 500;
 const headStartMs = 250;
@@ -11,6 +13,8 @@ const headStartMs = 250;
 const quietMs = 15_000;
 /** DNS caches in Kubernetes keep an outdated address for up to 30 s. */
 const outdatedDnsMs = 35_000;
+/** IP addresses and `localhost`, for which no DNS can be outdated. */
+const fixedHost = /^localhost$|^[\d.]+$|:/;
 
 export interface IdentityParts {
   readonly bootstrap: readonly Address[];
@@ -33,27 +37,64 @@ interface Found {
  * follows the bootstrap servers, because a cluster that was recreated or restored under its name has a new id.
  */
 export class ClusterIdentity implements PeerRules {
+  readonly proxies: ProxyDetector;
   readonly #context: ClusterContext;
   readonly #parts: IdentityParts;
   /** Applies until the metadata of the new cluster has arrived. */
   #replacement: { readonly from: string; readonly to: string } | undefined;
+  #isEnabled: boolean;
   #missingSinceMs: number | undefined;
   #nextSearchMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: ClusterContext, parts: IdentityParts) {
     this.#context = context;
     this.#parts = parts;
+    this.proxies = new ProxyDetector(context);
+    this.#isEnabled = context.config['metadata.cluster.check.enable'];
   }
 
-  expectedAt(address: Address, brokerId = -1): NodeIdentity | undefined {
-    if (!this.#context.config['metadata.cluster.check.enable']) return undefined;
+  expectedAt(address: Address, brokerId = -1): ExpectedBroker | undefined {
+    if (!this.#isEnabled) return undefined;
     const clusterId = this.#clusterId || undefined;
+    if (this.proxies.isProxied(brokerId)) return { kind: 'broker', clusterId, isProxied: true };
     // Behind some proxies, all brokers have one address, and thus share a connection.
     const nodeId = brokerId < 0 || countOf(address, this.#brokers) > 1 ? undefined : brokerId;
     return clusterId === undefined && nodeId === undefined ? undefined : { kind: 'broker', clusterId, nodeId };
   }
 
-  onWrongPeer(): void {
+  async reach<Result>(
+    address: Address,
+    brokerId: number,
+    dial: (expected: ExpectedBroker | undefined) => Promise<Result>,
+  ): Promise<Result> {
+    const expected = this.expectedAt(address, brokerId);
+    if (expected === undefined) return dial(expected);
+    const verify = async (): Promise<Result> => {
+      const result = await dial(expected);
+      if (!expected.isProxied) this.proxies.onMatch(brokerId);
+      return result;
+    };
+    const acceptProxy = async (error: unknown): Promise<Result> => {
+      if (!(error instanceof WrongPeerError)) throw error;
+      const result = await dial({ ...expected, nodeId: undefined, isProxied: true });
+      this.proxies.assumeProxy(brokerId, error.message);
+      return result;
+    };
+    return verify().catch((error: unknown) => {
+      if (!(error instanceof WrongPeerError)) throw error;
+      // The mismatch remains the reason, also if another cluster has rejected the credentials since.
+      const refuse = (): never => {
+        this.#onWrongPeer();
+        throw error;
+      };
+      if (!this.proxies.onMismatch(brokerId)) return refuse();
+      // A failover behind a known proxy must not depend on the DNS.
+      if (this.proxies.hasProxy) return acceptProxy(error).catch(refuse);
+      return this.#context.names.withFreshLookup(address.host, () => verify().catch(acceptProxy)).catch(refuse);
+    });
+  }
+
+  #onWrongPeer(): void {
     const nowMs = this.#context.nowMs();
     if (nowMs < this.#nextSearchMs || this.#clusterId === '') return;
     if (this.#missingSinceMs === undefined || nowMs > this.#nextSearchMs + quietMs) this.#missingSinceMs = nowMs;
@@ -80,12 +121,17 @@ export class ClusterIdentity implements PeerRules {
     const [from, brokers] = [this.#clusterId, this.#brokers];
     const usable = this.#parts.hasMetadata() ? brokers : [];
     const all = [...usable, ...bootstrap.filter((address) => countOf(address, usable) === 0)];
-    if (await this.#find(all, ({ clusterId }) => clusterId === from, true)) return true;
+    const own = await this.#find(all, ({ clusterId }) => clusterId === from, true);
+    if (own !== undefined) {
+      await this.#checkForGateway(own);
+      return true;
+    }
     const { sinceMs } = names;
     names.sinceMs = missingSinceMs;
     const successor = await this.#find(bootstrap, (found) => {
       // A cluster that responds under a broker's name without advertising it has probably only taken its address.
-      const isUnrelated = countOf(found.address, brokers) > 0 && countOf(found.address, found.brokers) === 0;
+      const isBrokerName = countOf(found.address, brokers) > 0 && !fixedHost.test(found.address.host);
+      const isUnrelated = isBrokerName && countOf(found.address, found.brokers) === 0;
       return !isUnrelated || this.#context.nowMs() - missingSinceMs >= outdatedDnsMs;
     });
     if (successor === undefined || successor.clusterId === from) {
@@ -96,6 +142,18 @@ export class ClusterIdentity implements PeerRules {
     this.#replacement = { from: this.#context.known.clusterId, to: successor.clusterId };
     this.#parts.onReplaced();
     return true;
+  }
+
+  /** A gateway that serves only the bootstrap may give the cluster an id that none of its brokers knows. */
+  async #checkForGateway({ address, clusterId, brokers }: Found): Promise<void> {
+    if (this.proxies.hasReachedBroker || countOf(address, brokers) > 0) return;
+    const found = await this.#find(brokers, (one) => countOf(one.address, one.brokers) > 0);
+    if (found === undefined || found.clusterId === clusterId) return;
+    this.#isEnabled = false;
+    this.proxies.assumeProxy(
+      -1,
+      `${address.host} reports the cluster id ${clusterId}, and its brokers ${found.clusterId}`,
+    );
   }
 
   #find(

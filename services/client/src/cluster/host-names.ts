@@ -19,6 +19,8 @@ export class HostNames {
   /** Addresses from before this monotonic time are not used, because they may belong to a former cluster. */
   sinceMs: number;
   readonly #owner: Owner;
+  /** The names for which no remembered address is used at present. */
+  readonly #doubted: string[] = [];
   #timer: Timer | undefined;
   #isLongLived = false;
 
@@ -29,13 +31,23 @@ export class HostNames {
       hostName: network.hostName,
       listen: (...parameters) => network.listen(...parameters),
       connect: (address, options) =>
-        network.connect(address, { ...options, lookupWaitMs, addressAgeMsMax: this.#ageMsMax }),
+        network.connect(address, {
+          ...options,
+          lookupWaitMs,
+          addressAgeMsMax: this.#doubted.includes(address.host) ? 0 : this.#ageMsMax,
+        }),
     };
     // A copy would read all properties, and a client's runtime has no disk.
     this.runtime = Object.create(runtime, { network: { value: limited } }) as Runtime;
     this.sinceMs = sinceMs;
     this.#owner = owner;
     owner.closing.addEventListener('abort', () => this.#timer?.cancel(), { once: true });
+  }
+
+  /** While `connect` runs, connections to the host wait for their lookup. */
+  withFreshLookup<Result>(host: string, connect: () => Promise<Result>): Promise<Result> {
+    this.#doubted.push(host);
+    return connect().finally(() => this.#doubted.splice(this.#doubted.indexOf(host), 1));
   }
 
   /** Looks up the names of the brokers in the background, so that a failover does not depend on the DNS. */

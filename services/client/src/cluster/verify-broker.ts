@@ -1,6 +1,6 @@
-import { brokerMethods, type NodeIdentity, type RpcChannel, verifyPeer } from '@naru/rpc';
+import { brokerMethods, type RpcChannel, verifyPeer } from '@naru/rpc';
 import { KafkaChannel } from '../kafka/channel.ts';
-import { checkClusterId } from './expected-broker.ts';
+import { checkClusterId, type ExpectedBroker } from './expected-broker.ts';
 
 /**
  * Fails with `WrongPeerError` if the channel leads to another node, and closes the channel after any failure. The check
@@ -8,14 +8,14 @@ import { checkClusterId } from './expected-broker.ts';
  */
 export async function verifyBroker(
   channel: RpcChannel,
-  expected: NodeIdentity | undefined,
+  expected: ExpectedBroker | undefined,
   timeoutMs: number,
   authenticate?: () => Promise<void>,
 ): Promise<void> {
   if (expected === undefined) return authenticate?.();
   if (channel instanceof KafkaChannel) return channel.expect(expected, timeoutMs);
   try {
-    const isVerified = await verifyPeer(channel, expected, timeoutMs);
+    const isVerified = !expected.isProxied && (await verifyPeer(channel, expected, timeoutMs));
     await authenticate?.();
     if (isVerified || expected.clusterId === undefined) return;
     const { clusterId } = await channel.call(brokerMethods.metadata, { topics: [], allTopics: false }, { timeoutMs });
