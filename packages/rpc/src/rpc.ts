@@ -157,6 +157,8 @@ export interface RpcStream<Out, In> {
   send(message: Out): boolean;
   /** Bytes queued but not yet written. */
   readonly pendingBytes: number;
+  /** Grows while a message arrives. The grpc-js transport does not count. */
+  readonly receivedBytes?: number;
   /** Ends this side's messages. On a server this also ends the stream with status `ok`. */
   end(): void;
   /**

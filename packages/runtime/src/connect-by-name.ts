@@ -53,7 +53,8 @@ export function connectByName(name: HostName, dialer: Dialer): Promise<Connectio
         }
         resolve(dialed.connection);
       };
-      dialer.dial(addresses, timeoutMs - waitedMs, signal).then(
+      // Only a stall of this process can have taken more than the whole time.
+      dialer.dial(addresses, waitedMs > timeoutMs ? timeoutMs : timeoutMs - waitedMs, signal).then(
         (dialed) => (signal.aborted ? dialed.close() : onConnection(dialed)),
         (error) => signal.aborted || fail(explained(error, name, clock.monotonicMs(), waitedMs)),
       );

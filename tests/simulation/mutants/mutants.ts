@@ -19,6 +19,7 @@ import { scheduleMutants } from './schedule-mutants.ts';
 import { scrubMutants } from './scrub-mutants.ts';
 import { shareMutants } from './share-mutants.ts';
 import { stagedMutants } from './staged-mutants.ts';
+import { timeoutMutants } from './timeout-mutants.ts';
 import { transactionMutants } from './transaction-mutants.ts';
 import { trustMutants } from './trust-mutants.ts';
 import { workerMutants } from './worker-mutants.ts';
@@ -426,6 +427,7 @@ export const mutants: readonly Mutant[] = [
   ...producerMutants,
   ...workerMutants,
   ...addressMutants,
+  ...timeoutMutants,
   ...backupMutants,
 ];
 

@@ -73,6 +73,11 @@ export class FrameReader {
     this.#events = events;
   }
 
+  /** The stream whose frame has arrived in part; otherwise 0. */
+  get incompleteStream(): number {
+    return this.#rest.length < headerBytes ? 0 : this.#rest.readUInt32BE(5);
+  }
+
   /** Throws `FrameError`. */
   push(chunk: Uint8Array): void {
     let bytes = Buffer.isBuffer(chunk) ? chunk : Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength);

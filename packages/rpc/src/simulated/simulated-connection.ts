@@ -1,5 +1,6 @@
 import { type Connection, type NetworkError, releaseAll, type Timer, type Timers } from '@naru/runtime';
 import type { RpcLimits } from '../rpc.ts';
+import { Keepalive } from '../socket/keepalive.ts';
 import { RpcError } from '../status.ts';
 import { IdleTimeout } from '../stream/idle-timeout.ts';
 import { messageTooLarge } from '../stream/message-stream.ts';
@@ -31,15 +32,15 @@ export class SimulatedConnection implements StreamLink {
   readonly limits: RpcLimits;
   readonly streams = new Map<number, AnyStream>();
   readonly idleTimeout: IdleTimeout;
+  bytesRead = 0;
+  bytesWritten = 0;
   readonly #connection: Connection;
   readonly #timers: Timers;
   readonly #events: ConnectionEvents;
   readonly #reader: FrameReader;
   #outbox: Uint8Array[] = [];
-  #keepalive: Timer | undefined;
+  #keepalive: Keepalive | undefined;
   #linger: Timer | undefined;
-  #quiet = false;
-  #pinged = false;
   #closed = false;
 
   constructor(
@@ -78,7 +79,12 @@ export class SimulatedConnection implements StreamLink {
       onData: (bytes) => this.#received(bytes),
       onClose: (error) => this.#lost(error),
     });
-    if (this.limits.keepaliveMs > 0) this.#armKeepalive();
+    if (this.#closed) return;
+    const session = { isClosed: false, ping: () => this.sendFrame(frameKinds.ping, 0, []) };
+    this.#keepalive = new Keepalive(session, this, this.#timers, this.limits.keepaliveMs, () => {
+      const isIdle = this.role === 'server' && this.idleTimeout.tick(this.streams.size);
+      if (isIdle) this.close(new RpcError('unavailable', 'the connection was idle for too long'));
+    });
   }
 
   sendRaw(bytes: Uint8Array): void {
@@ -128,16 +134,18 @@ export class SimulatedConnection implements StreamLink {
     if (this.#closed || this.#outbox.length === 0) return;
     const chunks = this.#outbox;
     this.#outbox = [];
+    for (const chunk of chunks) this.bytesWritten += chunk.length;
     this.#connection.write(chunks);
     releaseAll(chunks);
   }
 
   #received(bytes: Uint8Array): void {
     if (this.#closed) return;
-    this.#quiet = false;
-    this.#pinged = false;
+    this.bytesRead += bytes.length;
     try {
       this.#reader.push(bytes);
+      const receiving = this.streams.get(this.#reader.incompleteStream);
+      if (receiving !== undefined) receiving.receivedBytes += bytes.length;
     } catch (error) {
       if (!(error instanceof FrameError)) throw error;
       this.destroy();
@@ -160,32 +168,11 @@ export class SimulatedConnection implements StreamLink {
     // The closed connection discards these frames, but a checker that observes it must see all that this side has sent.
     this.#flush();
     this.#closed = true;
-    this.#keepalive?.cancel();
+    this.#keepalive?.stop();
     this.#linger?.cancel();
     const failure = new RpcError('unavailable', error === undefined ? 'the connection closed' : error.message);
     for (const stream of [...this.streams.values()]) stream.connectionLost(failure);
     this.streams.clear();
     this.#events.onClose(error);
-  }
-
-  /**
-   * Like `Keepalive` on a real network: sends a ping after an interval without received data, and closes the connection
-   * after a second one.
-   */
-  #armKeepalive(): void {
-    this.#keepalive = this.#timers.after(this.limits.keepaliveMs, () => {
-      if (this.#quiet && this.#pinged) {
-        this.destroy();
-        return;
-      }
-      if (this.#quiet) {
-        this.#pinged = true;
-        this.sendFrame(frameKinds.ping, 0, []);
-      }
-      this.#quiet = true;
-      this.#armKeepalive();
-      const isIdle = this.role === 'server' && this.idleTimeout.tick(this.streams.size);
-      if (isIdle) this.close(new RpcError('unavailable', 'the connection was idle for too long'));
-    });
   }
 }

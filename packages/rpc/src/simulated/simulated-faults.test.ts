@@ -32,6 +32,20 @@ describe('the simulated transport under faults', () => {
     expect(pair.channel.closed).toBe(true);
   });
 
+  test('a connection survives a message that delays its pings for six intervals', async () => {
+    const simulation = createSimulation({ seed: 7 });
+    const pair = pairIn(simulation);
+    pair.onStream = (accepted, recorder) => {
+      recorder.onEach = (message) => accepted.send(produceResponse(message.correlationId));
+    };
+    await simulation.complete(pair.start());
+    simulation.network.narrow(['client'], ['server'], 3_000);
+    const { stream, recorder } = pair.open();
+    stream.send(produceRequest(1, Buffer.alloc(180_000)));
+    await simulation.complete(recorder.received(1), 61_000);
+    expect(recorder.closes).toEqual([]);
+  });
+
   test('after a crash of the server each stream ends once with "unavailable", and new connections fail', async () => {
     const simulation = createSimulation({ seed: 8 });
     const pair = pairIn(simulation);

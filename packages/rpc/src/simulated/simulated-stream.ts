@@ -27,6 +27,7 @@ interface QueuedMessage {
  * A stream within a simulated connection. It has its own window, so that a paused reader slows down only its sender.
  */
 export class SimulatedStream<Out, In> extends MessageStream<Out, In> {
+  receivedBytes = 0;
   readonly #id: number;
   readonly #link: StreamLink;
   readonly #queue: QueuedMessage[] = [];

@@ -1,10 +1,18 @@
-import type { Socket } from 'node:net';
 import type { Timer, Timers } from '@naru/runtime';
 
 interface Pinged {
   readonly isClosed: boolean;
   ping(): void;
 }
+
+interface Socket {
+  readonly bytesRead: number;
+  readonly bytesWritten: number;
+  destroy(): void;
+}
+
+/** An interval with this much received data, and less than this share of it in return, is part of a download. */
+const download = { bytesMin: 16_384, returnedShare: 0.01 } as const;
 
 /**
  * Detects a peer that disappeared without closing the connection, for example after a power loss or a network
@@ -19,6 +27,7 @@ export class Keepalive {
   readonly #onTick: () => void;
   #timer: Timer | undefined;
   #bytesSeen = 0;
+  #writtenSeen = 0;
   #pinged = false;
 
   constructor(session: Pinged, socket: Socket, timers: Timers, intervalMs: number, onTick: () => void = () => {}) {
@@ -40,9 +49,13 @@ export class Keepalive {
 
   #check(): void {
     if (this.#session.isClosed) return;
-    const bytes = this.#socket.bytesRead;
-    if (bytes !== this.#bytesSeen) {
-      this.#bytesSeen = bytes;
+    const readBytes = this.#socket.bytesRead - this.#bytesSeen;
+    const writtenBytes = this.#socket.bytesWritten - this.#writtenSeen;
+    this.#bytesSeen += readBytes;
+    this.#writtenSeen += writtenBytes;
+    if (readBytes > 0) {
+      // The peer's own ping waits behind its data, so on a narrow link it would take this side for dead.
+      if (readBytes >= download.bytesMin && writtenBytes < download.returnedShare * readBytes) this.#session.ping();
       this.#pinged = false;
     } else if (this.#pinged) {
       this.#socket.destroy();

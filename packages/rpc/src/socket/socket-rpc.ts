@@ -91,7 +91,9 @@ export class SocketRpc implements Rpc {
       time: this.#runtime,
       clientId: this.#clientId,
     };
-    const handshake = new Handshake(dialed, timeoutMs, deadlineMs - clock.monotonicMs());
+    const leftMs = deadlineMs - clock.monotonicMs();
+    // Only a stall of this process can have taken more than the whole time.
+    const handshake = new Handshake(dialed, timeoutMs, leftMs < 0 ? timeoutMs : leftMs);
     try {
       return await this.#transport.connect(dialed, handshake);
     } finally {

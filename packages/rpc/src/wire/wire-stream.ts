@@ -14,6 +14,7 @@ export interface WireStreamOptions<Out, In> {
 
 /** A gRPC stream on an HTTP/2 stream. */
 export abstract class WireStream<Out, In> extends MessageStream<Out, In> {
+  receivedBytes = 0;
   protected readonly http: Http2Stream;
   protected readonly connection: StreamConnection;
   readonly #unframer: MessageUnframer;
@@ -70,6 +71,7 @@ export abstract class WireStream<Out, In> extends MessageStream<Out, In> {
 
   #received(bytes: Uint8Array): void {
     if (this.closed) return;
+    this.receivedBytes += bytes.length;
     try {
       this.#unframer.push(bytes, this.lendsMessages);
       const { incomplete } = this.#unframer;

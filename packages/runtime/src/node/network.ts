@@ -18,6 +18,7 @@ import {
   NetworkError,
   type NetworkListenOptions,
 } from '../network.ts';
+import { peerTimers } from '../scheduling/peer-timers.ts';
 import { toTlsError } from '../tls-error.ts';
 import { bind, unbind } from './bind.ts';
 import { nodeClock } from './clock.ts';
@@ -37,6 +38,8 @@ const socketOptions = {
   keepAliveInitialDelay: 30_000,
   highWaterMark: connectionHighWaterMarkBytes,
 } as const;
+
+const timers = peerTimers(nodeTimers);
 
 export const nodeNetwork: Network = { kind: 'node', hostName: hostname(), listen, connect };
 
@@ -122,7 +125,7 @@ function connect(address: Address, options: NetworkConnectOptions = {}): Promise
   return connectByName(names.refresh(address.host), {
     ...options,
     clock: nodeClock,
-    timers: nodeTimers,
+    timers,
     timeoutMs,
     dial: async (addresses, leftMs, signal) => {
       const found = addresses.map((one) => ({ address: one, family: isIP(one) }));
@@ -173,7 +176,7 @@ function dial(
       socket.off('error', fail).pause();
       resolve(new NodeConnection(socket));
     };
-    const timeout = nodeTimers.after(leftMs, () => {
+    const timeout = timers.after(leftMs, () => {
       const missing = socket.connecting || tls === undefined ? 'no connection' : 'no TLS handshake';
       fail(
         new NetworkError(

@@ -5,6 +5,13 @@ import type { Delay, SeededRandom } from './seeded-random.ts';
 /** The first retransmission timeouts of Linux. Each further one is twice as long, up to the maximum. */
 const retransmitMs = { data: 200, handshake: 1_000, max: 120_000 };
 
+/** A line of limited speed, which several links can share. */
+export interface Bottleneck {
+  bytesPerSecond: number;
+  carriedBytes: number;
+  busyUntilMs: number;
+}
+
 /**
  * One direction between two hosts. A cut link loses no data. Like TCP, which retransmits, it delays all data until the
  * link is healed. Neither side is notified.
@@ -20,6 +27,7 @@ export class Link {
   delay: Delay;
   /** The share of the packets that are lost, and therefore sent again. Below 1. */
   loss = 0;
+  bottleneck: Bottleneck | undefined;
 
   constructor(loop: EventLoop, random: SeededRandom, delay: Delay, receiver: string) {
     this.#loop = loop;
@@ -47,6 +55,14 @@ export class Link {
   /** Delays everything that is sent during the next `durationMs` until the end of that period. */
   clog(durationMs: number): void {
     this.#clogEndsMs = Math.max(this.#clogEndsMs, this.#loop.nowMs + durationMs);
+  }
+
+  /** Calls `onPassed` when the bytes have passed the bottleneck, behind those that are already waiting there. */
+  pass(bytes: number, onPassed: () => void): void {
+    const line = this.bottleneck as Bottleneck;
+    line.carriedBytes += bytes;
+    line.busyUntilMs = Math.max(line.busyUntilMs, this.nowMs) + (1_000 * bytes) / line.bytesPerSecond;
+    this.#loop.schedule(line.busyUntilMs - this.nowMs, this.#receiver, onPassed);
   }
 
   /** Transmits a SYN, or the response to it. */

@@ -21,7 +21,7 @@ import { shakeHands } from './certificates.ts';
 import { type EndOptions, SimulatedConnection } from './connection.ts';
 import { SimulatedDns } from './dns.ts';
 import type { EventLoop } from './event-loop.ts';
-import { Link } from './link.ts';
+import { type Bottleneck, Link } from './link.ts';
 import { Pipe } from './pipe.ts';
 import type { SimulatedProcess } from './process.ts';
 import type { Delay, SeededRandom } from './seeded-random.ts';
@@ -105,6 +105,13 @@ export class SimulatedNetwork {
   setLoss(a: string, b: string, share: number, direction?: Direction): void {
     assert(share < 1, 'a link that loses every packet is a cut');
     for (const link of this.#linksBetween(a, b, direction)) link.loss = share;
+  }
+
+  /** Leads all data from the senders to the receivers through one line, whose speed can be changed later. */
+  narrow(senders: readonly string[], receivers: readonly string[], bytesPerSecond: number): Bottleneck {
+    const bottleneck = { bytesPerSecond, carriedBytes: 0, busyUntilMs: 0 };
+    for (const from of senders) for (const to of receivers) this.#link(from, to).bottleneck = bottleneck;
+    return bottleneck;
   }
 
   /** Resets the connections between two hosts, or all connections of one host. Returns their number. */

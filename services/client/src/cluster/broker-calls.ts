@@ -1,6 +1,6 @@
 import type { Api, Decoded, Encodable, Fields } from '@naru/kafka-protocol';
 import { brokerMethods, type RpcChannel, type UnaryMethod } from '@naru/rpc';
-import { sleep } from '@naru/runtime';
+import { peerTimers, sleep } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
 import { DisconnectError, type KafkaError, TimeoutError } from '../errors.ts';
 import { errorFromCall } from '../errors-from-wire.ts';
@@ -225,7 +225,7 @@ export class BrokerCalls {
         link.isSuspect = false;
         responded.abort();
       });
-    await abortable(sleep(this.#context.runtime.timers, limitMs, responded.signal), signal).catch(() =>
+    await abortable(sleep(peerTimers(this.#context.runtime.timers), limitMs, responded.signal), signal).catch(() =>
       responded.abort(),
     );
     return link.isSuspect && !signal.aborted;

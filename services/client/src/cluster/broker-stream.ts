@@ -46,6 +46,16 @@ export class BrokerStream<Request, Response> {
     return this.#stream !== undefined && !this.#isBlocked;
   }
 
+  /** The bytes that have not been passed to the connection yet. */
+  get pendingBytes(): number {
+    return this.#stream?.pendingBytes ?? 0;
+  }
+
+  /** Grows while a response arrives. */
+  get receivedBytes(): number {
+    return this.#stream?.receivedBytes ?? 0;
+  }
+
   /** The throttle that currently delays requests. With gRPC, brokers throttle through flow control instead. */
   get throttle(): Throttle | undefined {
     return this.#stream instanceof TranslatedStream ? this.#stream.throttle : undefined;
@@ -84,7 +94,7 @@ export class BrokerStream<Request, Response> {
 
   /** The wait for the stream to become writable. It begins with the first call, and outlasts failed connections. */
   wait(nowMs: number, previousDelayMs: number): PendingRequest {
-    this.#wait ??= new PendingRequest(nowMs, previousDelayMs);
+    this.#wait ??= new PendingRequest(nowMs, { previousDelayMs });
     return this.#wait;
   }
 

@@ -1,6 +1,6 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { groupMethods, type groups, type RpcChannel, type UnaryMethod } from '@naru/rpc';
-import { type Address, formatAddress, type Timer } from '@naru/runtime';
+import { type Address, afterPeerTimeout, formatAddress, type Timer } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
 import { DisconnectError, type KafkaError, NotCoordinatorError, RetriableError } from '../errors.ts';
 import { errorFromCall, errorFromCode } from '../errors-from-wire.ts';
@@ -197,7 +197,7 @@ export class CoordinatorLink {
     let hasEnded = false;
     const schedule = (): void => {
       if (channel === undefined || !isProbed) return;
-      timer = timers.after(this.#probeIntervalMs, () => {
+      timer = afterPeerTimeout(timers, this.#probeIntervalMs, () => {
         const askedAtMs = this.#cluster.nowMs();
         this.#probe(channel).then(
           () => {

@@ -1,4 +1,4 @@
-import type { Timer, Timers } from '@naru/runtime';
+import { afterPeerTimeout, type Timer, type Timers } from '@naru/runtime';
 
 export interface Contender<Result> {
   /** Resolves with undefined if the others should continue. A rejection ends the whole race. */
@@ -29,7 +29,7 @@ export function firstResponse<Result>(
         return;
       }
       runningCount++;
-      timer = timers.after(contender.headStartMs, startNext);
+      timer = afterPeerTimeout(timers, contender.headStartMs, startNext);
       const onResult = (result: Result | undefined): void => {
         runningCount--;
         if (result !== undefined) resolve(result);

@@ -1,4 +1,4 @@
-import type { Runtime, Timer } from '@naru/runtime';
+import { afterPeerTimeout, type Runtime, type Timer } from '@naru/runtime';
 import type { ClientLogger } from '../logger.ts';
 
 /** Elections and broker restarts are over within this time. A problem that lasts longer is logged. */
@@ -111,7 +111,7 @@ export class OngoingProblems {
     this.#timer?.cancel();
     this.#timerAtMs = atMs;
     const delayMs = Math.max(1, atMs - this.#runtime.clock.monotonicMs());
-    this.#timer = this.#runtime.timers.after(delayMs, () => this.#log());
+    this.#timer = afterPeerTimeout(this.#runtime.timers, delayMs, () => this.#log());
   }
 
   #stop(): void {

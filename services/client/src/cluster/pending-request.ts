@@ -1,4 +1,4 @@
-import type { Timer } from '@naru/runtime';
+import { afterPeerTimeout, earnedMsPerByte, peerWaitSteps, type Timer } from '@naru/runtime';
 import type { ClusterContext } from './cluster-context.ts';
 
 /** A response that is missing for this long after it was due is reported as a problem. */
@@ -19,17 +19,37 @@ function checkIntervalMs(delayMs: number, maxMs: number): number {
   return Math.min(maxMs, Math.max(150, delayMs / 12));
 }
 
-/** A request on a stream, or the wait for that stream. Keeps the metadata fresh while the broker is overdue. */
-export class PendingRequest {
-  /** The monotonic time by which the response normally arrives. */
-  readonly dueMs: number;
-  #nextCheckMs: number;
-  /** The delay at the last check. */
-  #delayMs = 0;
+export interface RequestTerms extends Omit<Expectation, 'intervalMsMax'> {
+  /** Begins after `heldMs`; default: none. */
+  readonly timeoutMs?: number;
+  /** The stream on which the response arrives. */
+  readonly stream?: { readonly receivedBytes: number };
+}
 
-  constructor(dueMs: number, previousDelayMs = 0) {
-    this.dueMs = dueMs;
-    this.#nextCheckMs = dueMs + overdueAfterMs(previousDelayMs);
+/**
+ * A request on a stream, or the wait for that stream. Keeps the metadata fresh while the broker is overdue. It follows
+ * the rules of `afterPeerTimeout` without a timer of its own: the time by which a check is late does not count.
+ */
+export class PendingRequest {
+  readonly #terms: RequestTerms;
+  readonly #stepMs: number;
+  #dueMs: number;
+  #deadlineMs: number;
+  #nextCheckMs: number;
+  #checksCount = 0;
+  #seenBytes: number;
+  /** The delay at the last check that found the response overdue. */
+  #delayMs = 0;
+  #isTimedOut = false;
+
+  constructor(sentMs: number, terms: RequestTerms) {
+    const { heldMs = 0, previousDelayMs = 0, timeoutMs = Number.POSITIVE_INFINITY, stream } = terms;
+    this.#terms = terms;
+    this.#stepMs = Math.min(timeoutMs, overdueAfterMs(previousDelayMs)) / peerWaitSteps;
+    this.#dueMs = sentMs + heldMs;
+    this.#deadlineMs = this.#dueMs + timeoutMs;
+    this.#nextCheckMs = sentMs + this.#stepMs;
+    this.#seenBytes = stream?.receivedBytes ?? 0;
   }
 
   /** Monotonic time of the next check. */
@@ -46,11 +66,36 @@ export class PendingRequest {
     return this.#delayMs >= lateAfterMs;
   }
 
-  /** Requests fresh metadata from another broker if a check is due. Returns the time of the next check. */
+  get isTimedOut(): boolean {
+    return this.#isTimedOut;
+  }
+
+  /** For how long the response has been due. */
+  delayAt(nowMs: number): number {
+    return Math.min(nowMs, this.#nextCheckMs) - this.#dueMs;
+  }
+
+  /** Postpones the timeout because the transfer has advanced, by default as if the request were sent now. */
+  extend(nowMs: number, earnedMs = Number.POSITIVE_INFINITY): void {
+    const latestMs =
+      this.#dueMs + Math.max(0, this.delayAt(nowMs)) + (this.#terms.timeoutMs ?? Number.POSITIVE_INFINITY);
+    this.#deadlineMs = Math.min(this.#deadlineMs + earnedMs, latestMs);
+  }
+
+  /** Requests fresh metadata from another broker if the response is overdue. Returns the time of the next check. */
   check(metadata: { suspect(brokerId: number): void }, brokerId: number, nowMs: number): number {
-    if (nowMs >= this.#nextCheckMs) {
-      this.#delayMs = nowMs - this.dueMs;
-      this.#nextCheckMs = nowMs + checkIntervalMs(this.#delayMs, refreshIntervalMsMax);
+    if (nowMs < this.#nextCheckMs) return this.#nextCheckMs;
+    const receivedBytes = this.#terms.stream?.receivedBytes ?? 0;
+    if (receivedBytes > this.#seenBytes) this.extend(nowMs, (receivedBytes - this.#seenBytes) * earnedMsPerByte);
+    this.#seenBytes = receivedBytes;
+    this.#isTimedOut = this.#nextCheckMs >= this.#deadlineMs;
+    const stalledMs = nowMs - this.#nextCheckMs;
+    this.#dueMs += stalledMs;
+    this.#deadlineMs += stalledMs;
+    if (++this.#checksCount < peerWaitSteps) this.#nextCheckMs = this.#dueMs + (this.#checksCount + 1) * this.#stepMs;
+    else {
+      this.#delayMs = nowMs - this.#dueMs;
+      this.#nextCheckMs = Math.min(this.#deadlineMs, nowMs + checkIntervalMs(this.#delayMs, refreshIntervalMsMax));
       metadata.suspect(brokerId);
     }
     return this.#nextCheckMs;
@@ -79,7 +124,7 @@ export function whileOverdue(
   };
   // A failed check proves nothing about the call, which has its own time limit.
   const run = (): void => void (context.isClosed || check().then(repeat, repeat));
-  let timer = timers.after(heldMs + overdueAfterMs(previousDelayMs), run);
+  let timer = afterPeerTimeout(timers, overdueAfterMs(previousDelayMs), run, { heldMs });
   return {
     cancel: () => {
       isCancelled = true;

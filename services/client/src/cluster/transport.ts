@@ -1,5 +1,5 @@
 import { createRpc, type NodeIdentity, type Rpc, type RpcChannel, RpcError } from '@naru/rpc';
-import { type Address, NetworkError, type Runtime } from '@naru/runtime';
+import { type Address, NetworkError, peerTimers, type Runtime } from '@naru/runtime';
 import type { CommonConfig } from '../config.ts';
 import { KafkaChannel } from '../kafka/channel.ts';
 import { ClientState } from '../kafka/client-state.ts';
@@ -41,7 +41,7 @@ export class Transport implements Connector<RpcChannel> {
   ) {
     const clientId = config['client.id'];
     const connectTimeoutMs = config['socket.connection.setup.timeout.ms'];
-    this.#rpc = createRpc(runtime, { clientId });
+    this.#rpc = createRpc(Object.create(runtime, { timers: { value: peerTimers(runtime.timers) } }), { clientId });
     this.#settings = {
       runtime,
       clientId,

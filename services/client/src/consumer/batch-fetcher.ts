@@ -1,5 +1,5 @@
 import { type broker, brokerMethods, type RpcChannel } from '@naru/rpc';
-import { releaseBytes, retainBytes } from '@naru/runtime';
+import { afterPeerTimeout, releaseBytes, retainBytes } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import { DisconnectError, TimeoutError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
@@ -69,7 +69,7 @@ export class BatchFetcher {
     const topicId = this.#cluster.metadata.image.topics.get(topic)?.topicId ?? '';
     return new Promise((resolve, reject) => {
       const stream = channel.open(brokerMethods.fetch);
-      const timer = this.#cluster.runtime.timers.after(timeoutMs, () => {
+      const timer = afterPeerTimeout(this.#cluster.runtime.timers, timeoutMs, () => {
         reject(new TimeoutError(`${topic}-${partition} returned no records at offset ${fetchOffset}`));
         stream.fail();
       });

@@ -1,23 +1,18 @@
 import { type broker, brokerMethods } from '@naru/rpc';
 import type { BrokerLink } from '../cluster/broker-link.ts';
 import { BrokerStream } from '../cluster/broker-stream.ts';
-import type { PendingRequest } from '../cluster/pending-request.ts';
+import { PendingRequest } from '../cluster/pending-request.ts';
+import { TransferSize } from '../cluster/transfer-size.ts';
 import type { KafkaError } from '../errors.ts';
 import { partitionKey } from '../topic-partition.ts';
 import type { FetchSession, PartitionState } from './partition-state.ts';
-
-/** A fetch request in flight. */
-export interface OpenFetch {
-  /** The monotonic time by which the response must arrive. */
-  readonly deadlineMs: number;
-  readonly pending: PendingRequest;
-}
 
 /** The fields of a fetch request that are not specific to a partition. */
 export type FetchTerms = Pick<broker.FetchRequest, 'maxWaitMs' | 'minBytes' | 'maxBytes' | 'isolationLevel'>;
 
 export interface FetchLaneEvents<K, V> {
-  onResponse(lane: FetchLane<K, V>, response: broker.FetchResponse, fetch: OpenFetch | undefined): void;
+  nowMs(): number;
+  onResponse(lane: FetchLane<K, V>, response: broker.FetchResponse): void;
   onWritable(): void;
   /** The stream has ended, and the fetch session with it. */
   onBroken(lane: FetchLane<K, V>, error: KafkaError): void;
@@ -37,9 +32,10 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
   readonly #added = new Set<PartitionState<K, V>>();
   readonly #forgotten = new Map<string, broker.ForgottenPartition>();
   readonly #stream: BrokerStream<broker.FetchRequest, broker.FetchResponse>;
-  #open: OpenFetch | undefined;
+  readonly #size = new TransferSize('fetch');
+  #open: PendingRequest | undefined;
   /** For how long the last response was due. */
-  previousDelayMs = 0;
+  #previousDelayMs = 0;
 
   constructor(brokerId: number, link: BrokerLink, events: FetchLaneEvents<K, V>) {
     this.brokerId = brokerId;
@@ -52,7 +48,7 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
     });
   }
 
-  get openFetch(): OpenFetch | undefined {
+  get openFetch(): PendingRequest | undefined {
     return this.#open;
   }
 
@@ -92,13 +88,16 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
   /** `onWritable` or `onBroken` reports the result. Returns the wait for it. */
   ensureOpen(nowMs: number): PendingRequest {
     this.#stream.ensureOpen();
-    return this.#stream.wait(nowMs, this.previousDelayMs);
+    return this.#stream.wait(nowMs, this.#previousDelayMs);
   }
 
-  /** Sends a fetch. It is small, so it need not wait for a slow stream to drain. */
-  fetch(open: OpenFetch, terms: FetchTerms, position: (state: PartitionState<K, V>) => broker.PartitionFetch): void {
-    this.#open = open;
-    this.#send(true, terms, position);
+  /** Sends a fetch, which is too small to wait for a slow stream to drain. Returns the time of its first check. */
+  fetch(timeoutMs: number, terms: FetchTerms, position: (of: PartitionState<K, V>) => broker.PartitionFetch): number {
+    const wait = { heldMs: terms.maxWaitMs, previousDelayMs: this.#previousDelayMs, timeoutMs, stream: this.#stream };
+    const pending = new PendingRequest(this.#events.nowMs(), wait);
+    this.#open = pending;
+    this.#send(true, { ...terms, maxBytes: Math.min(terms.maxBytes, terms.minBytes + this.#size.bytesMax) }, position);
+    return pending.nextCheckMs;
   }
 
   /** Sends the added and removed partitions while a fetch is in flight. */
@@ -120,16 +119,20 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
   }
 
   #onResponse(response: broker.FetchResponse): void {
-    const fetch = this.#open;
+    this.#previousDelayMs = this.#open?.delayAt(this.#events.nowMs()) ?? 0;
+    let bytes = 0;
+    for (const { records } of response.partitions) for (const batches of records) bytes += batches.length;
+    this.#size.record(bytes, this.#previousDelayMs);
     this.#open = undefined;
     this.link.confirm();
-    this.#events.onResponse(this, response, fetch);
+    this.#events.onResponse(this, response);
     this.link.checkRole(response);
   }
 
   #onBroken(error: KafkaError): void {
     this.#open = undefined;
     for (const state of this.#partitions) state.leaveSession();
+    this.#size.reset();
     this.#partitions.clear();
     this.#added.clear();
     this.#forgotten.clear();

@@ -1,7 +1,6 @@
 import { CommittedBatches } from '@naru/record';
 import type { broker } from '@naru/rpc';
 import type { Cluster } from '../cluster/cluster.ts';
-import { PendingRequest } from '../cluster/pending-request.ts';
 import { Wakeups } from '../cluster/wakeups.ts';
 import { type ConsumerConfig, parseResetPolicy, type ResetPolicy } from '../config.ts';
 import {
@@ -120,7 +119,7 @@ export class Fetcher<K, V> {
     if (toReset.length > 0) this.#positions.lookUp(toReset);
     const roomBytes = this.#config['fetch.max.bytes'] - bufferedBytes;
     if (roomBytes > 0) for (const [brokerId, states] of byBroker) this.#addToSession(brokerId, states, nowMs);
-    this.#fetch(roomBytes, nowMs);
+    this.#fetch(roomBytes);
     this.#wakeups.wakeAt(nextMs);
   }
 
@@ -154,20 +153,19 @@ export class Fetcher<K, V> {
   #resetUnresponsiveLanes(nowMs: number): number {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const lane of this.#lanes.values()) {
-      const { openFetch, brokerId } = lane;
-      if (openFetch === undefined) continue;
-      const { deadlineMs, pending } = openFetch;
+      const { openFetch: pending, brokerId } = lane;
+      if (pending === undefined) continue;
       const { metadata } = this.#cluster;
       // Partitions leave the lane with the refresh that names their new leader.
       pending.check(metadata, brokerId, nowMs);
       const isReplaced = pending.isLate && [...lane.partitions].every((one) => metadata.hasOtherLeader(one, brokerId));
-      if (deadlineMs <= nowMs || isReplaced) {
+      if (pending.isTimedOut || isReplaced) {
         this.#cluster.logger.warn({ broker: brokerId }, 'fetch timed out');
         lane.reset();
         continue;
       }
       if (pending.isLate) this.#leaveFollower(brokerId, lane.partitions);
-      nextMs = Math.min(nextMs, deadlineMs, pending.nextCheckMs);
+      nextMs = Math.min(nextMs, pending.nextCheckMs);
     }
     return nextMs;
   }
@@ -194,12 +192,13 @@ export class Fetcher<K, V> {
       for (const state of states) lane.add(state);
       return;
     }
-    if (lane === undefined) this.#cluster.metadata.requestRefresh();
-    else this.#wakeups.wakeAt(lane.ensureOpen(nowMs).check(this.#cluster.metadata, brokerId, nowMs));
+    const wait = lane?.ensureOpen(nowMs);
+    if (wait === undefined) this.#cluster.metadata.requestRefresh();
+    else this.#wakeups.wakeAt(wait.check(this.#cluster.metadata, brokerId, nowMs));
     const connectByMs = states.find(({ replica }) => replica.followerId === brokerId)?.replica.connectByMs;
     if (connectByMs === undefined) return;
     if (nowMs < connectByMs) this.#wakeups.wakeAt(connectByMs);
-    else this.#leaveFollower(brokerId, states);
+    else if (wait?.isOverdue !== false) this.#leaveFollower(brokerId, states);
   }
 
   /** Returns the partitions that are read from an unreachable follower to their leaders. */
@@ -218,22 +217,17 @@ export class Fetcher<K, V> {
   }
 
   /** Buffered records and the open fetches share the memory limit. */
-  #fetch(roomBytes: number, nowMs: number): void {
+  #fetch(roomBytes: number): void {
     const lanes = [...this.#lanes.values()];
     const idle = roomBytes > 0 ? lanes.filter((lane) => lane.isIdle) : [];
-    const maxWaitMs = this.#config['fetch.max.wait.ms'];
     const terms: FetchTerms = {
-      maxWaitMs,
+      maxWaitMs: this.#config['fetch.max.wait.ms'],
       minBytes: this.#config['fetch.min.bytes'],
       maxBytes: Math.max(1, Math.floor(roomBytes / Math.max(1, idle.length))),
       isolationLevel: this.#isolationLevel,
     };
-    for (const lane of idle) {
-      const pending = new PendingRequest(nowMs + maxWaitMs, lane.previousDelayMs);
-      const deadlineMs = nowMs + maxWaitMs + this.#config['request.timeout.ms'];
-      lane.fetch({ deadlineMs, pending }, terms, this.#partitionFetch);
-      this.#wakeups.wakeAt(pending.nextCheckMs);
-    }
+    const timeoutMs = this.#config['request.timeout.ms'];
+    for (const lane of idle) this.#wakeups.wakeAt(lane.fetch(timeoutMs, terms, this.#partitionFetch));
     for (const lane of lanes) lane.sendChanges(terms, this.#partitionFetch);
   }
 
@@ -260,10 +254,8 @@ export class Fetcher<K, V> {
     if (known?.link === link) return known;
     known?.reset();
     const lane = new FetchLane<K, V>(brokerId, link, {
-      onResponse: (responded, response, fetch) => {
-        if (fetch !== undefined) responded.previousDelayMs = this.#cluster.nowMs() - fetch.pending.dueMs;
-        this.#onResponse(responded, response);
-      },
+      nowMs: () => this.#cluster.nowMs(),
+      onResponse: (responded, response) => this.#onResponse(responded, response),
       onWritable: () => this.wake(),
       onBroken: (broken, error) => this.#onBroken(broken, error),
     });

@@ -1,5 +1,14 @@
 import { type NodeIdentity, RpcError } from '@naru/rpc';
-import { type Address, formatAddress, formatMs, NetworkError, type Runtime, type Timer } from '@naru/runtime';
+import {
+  type Address,
+  afterPeerTimeout,
+  formatAddress,
+  formatMs,
+  NetworkError,
+  type PeerWait,
+  type Runtime,
+  type Timer,
+} from '@naru/runtime';
 import type { Authenticate } from '../cluster/authentication.ts';
 import { covers } from '../cluster/expected-broker.ts';
 import { ThrottlingQuotaExceededError } from '../errors.ts';
@@ -25,7 +34,7 @@ export interface PoolSettings {
   readonly brokers?: { canVerify: boolean };
 }
 
-export interface CallLimits {
+export interface CallLimits extends Pick<PeerWait, 'receivedBytes'> {
   /** Does not include the time for which the broker throttles the client. Default: `request.timeout.ms`. */
   readonly timeoutMs?: number;
   /** The monotonic time beyond which throttling does not extend the timeout. */
@@ -78,7 +87,7 @@ export class ConnectionPool {
 
   /** Runs `work` with a connection. A request cannot be withdrawn, so a timeout or an abort closes that connection. */
   use<Result>(limits: CallLimits, work: (connection: KafkaConnection) => Promise<Result>): Promise<Result> {
-    const { timeoutMs = this.settings.requestTimeoutMs, deadlineMs, signal } = limits;
+    const { timeoutMs = this.settings.requestTimeoutMs, signal } = limits;
     return new Promise((resolve, reject) => {
       const call: Call = { connection: undefined, isAbandoned: false };
       const stopWatching = (): void => {
@@ -93,7 +102,7 @@ export class ConnectionPool {
         reject(error);
       };
       const onAbort = (): void => abandon(new RpcError('cancelled', 'cancelled by the caller'));
-      const timer = this.#timeout({ timeoutMs, deadlineMs }, call, (throttleReason) => {
+      const timer = this.#timeout({ ...limits, timeoutMs }, call, (throttleReason) => {
         if (throttleReason !== undefined) return abandon(new ThrottlingQuotaExceededError(throttleReason));
         abandon(new RpcError('deadline-exceeded', `no response within ${formatMs(timeoutMs)}`));
         // If the host is down, each idle connection would cost another timeout.
@@ -170,6 +179,7 @@ export class ConnectionPool {
     } finally {
       if (call.connection?.isClosed === false) this.#idle.add(call.connection);
       else if (!call.isAbandoned) this.close('the connection closed');
+      if (call.connection !== undefined) call.connection.onReceived = undefined;
       call.connection = undefined;
       this.#callsCount--;
       const [next] = this.#waitingCalls;
@@ -209,19 +219,20 @@ export class ConnectionPool {
    * throttle if the deadline has passed while the connection was still throttled.
    */
   #timeout(
-    { timeoutMs, deadlineMs = Number.POSITIVE_INFINITY }: { timeoutMs: number; deadlineMs?: number | undefined },
+    limits: CallLimits & { readonly timeoutMs: number },
     call: Pick<Call, 'connection'>,
     onTimeout: (throttleReason: string | undefined) => void,
   ): Timer {
     const { clock, timers } = this.settings.runtime;
+    const { timeoutMs, deadlineMs = Number.POSITIVE_INFINITY } = limits;
     const check = (): void => {
       const nowMs = clock.monotonicMs();
       const { throttledUntilMs = 0, throttleReason } = call.connection ?? {};
       const leftMs = throttledUntilMs === 0 ? 0 : Math.min(throttledUntilMs + timeoutMs, deadlineMs) - nowMs;
-      if (leftMs >= 1) timer = timers.after(leftMs, check);
+      if (leftMs >= 1) timer = afterPeerTimeout(timers, leftMs, check, limits);
       else onTimeout(throttledUntilMs > nowMs ? throttleReason : undefined);
     };
-    let timer = timers.after(timeoutMs, check);
+    let timer = afterPeerTimeout(timers, timeoutMs, check, limits);
     return { cancel: () => timer.cancel() };
   }
 }

@@ -55,6 +55,8 @@ export class KafkaConnection {
   verified: NodeIdentity | undefined;
   /** The address comes from an earlier lookup. */
   isRemembered = false;
+  /** Set by the current user of the connection, and called for each part of a response. */
+  onReceived: ((bytes: number) => void) | undefined;
   readonly #throttles: Throttles;
   readonly #closing = new AbortController();
   readonly #socket: Connection;
@@ -249,6 +251,7 @@ export class KafkaConnection {
 
   #onData(bytes: Uint8Array): void {
     if (this.isClosed) return;
+    this.onReceived?.(bytes.length);
     this.#frames.push(bytes);
     try {
       for (let frame = this.#frames.next(); frame !== undefined; frame = this.#frames.next()) {

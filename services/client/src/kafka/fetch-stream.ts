@@ -132,10 +132,15 @@ export class FetchStream extends TranslatedStream<broker.FetchRequest, broker.Fe
       rackId: partitions.every((one) => one.clientRack) ? (partitions[0]?.clientRack ?? '') : '',
       topics: topics.map((topic) => ({ ...topic, topic: topic.name })),
     };
-    const limits = { timeoutMs: maxWaitMs + requestTimeoutMs };
-    const response = await this.pool.use(limits, (connection) =>
-      connection.call(apis.fetch, request, versionsFor(allTopics)),
-    );
+    let receivedBytes = 0;
+    const limits = { timeoutMs: maxWaitMs + requestTimeoutMs, receivedBytes: () => receivedBytes };
+    const response = await this.pool.use(limits, (connection) => {
+      connection.onReceived = (bytes) => {
+        receivedBytes += bytes;
+        this.receivedBytes += bytes;
+      };
+      return connection.call(apis.fetch, request, versionsFor(allTopics));
+    });
     if (isMain) this.#incremental.onResponse(response);
     const results: Results = new Map();
     // The broker has lost the session, so the next fetch lists all partitions.

@@ -86,6 +86,9 @@ export class ShareStream extends TranslatedStream<shares.ShareFetchRequest, shar
     const run = async (): Promise<void> => {
       if (this.#connection === undefined) {
         this.#connection = await this.pool.take();
+        this.#connection.onReceived = (bytes) => {
+          this.receivedBytes += bytes;
+        };
         void this.#connection.ended.then((reason) => this.fail(reason));
       }
       await this.pool.authenticateIfDue(this.#connection);

@@ -6,6 +6,7 @@ import type { Throttle } from './throttles.ts';
 /** A stream of the SDK that is implemented with individual requests. The stream fails when its connections fail. */
 export abstract class TranslatedStream<Request, Response> implements RpcStream<Request, Response> {
   readonly pendingBytes = 0;
+  receivedBytes = 0;
   protected readonly pool: ConnectionPool;
   /** Undefined when the stream has closed. */
   protected events: StreamEvents<Response> | undefined;

@@ -1,8 +1,10 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
+import { afterPeerTimeout, type Timers } from '@naru/runtime';
 import type { BrokerLink } from '../cluster/broker-link.ts';
 import { BrokerStream } from '../cluster/broker-stream.ts';
 import type { PendingRequest } from '../cluster/pending-request.ts';
+import { TransferSize } from '../cluster/transfer-size.ts';
 import type { KafkaError } from '../errors.ts';
 import type { Throttle } from '../kafka/throttles.ts';
 import type { PartitionQueue } from './accumulator.ts';
@@ -15,8 +17,8 @@ export interface RequestPart extends Flight {
 
 export interface OpenRequest {
   readonly correlationId: number;
-  /** The monotonic time by which the response must arrive. A throttle postpones it. */
-  deadlineMs: number;
+  readonly bytes: number;
+  /** A throttle replaces it. */
   pending: PendingRequest;
   /** No batch of the request's partitions that is in flight reaches its delivery timeout before this time. */
   expiresMs: number;
@@ -24,7 +26,8 @@ export interface OpenRequest {
 }
 
 export interface LaneEvents {
-  onResponse(lane: ProduceLane, request: OpenRequest, response: broker.ProduceResponse): void;
+  nowMs(): number;
+  onResponse(request: OpenRequest, response: broker.ProduceResponse): void;
   /** Called whenever the stream becomes writable. */
   onWritable(): void;
   /**
@@ -42,6 +45,7 @@ export class ProduceLane {
   readonly #open = new Map<number, OpenRequest>();
   readonly #stream: BrokerStream<broker.ProduceRequest, broker.ProduceResponse>;
   #onFinished: (() => void) | undefined;
+  readonly size = new TransferSize('produce');
   /** The maximum request size that the broker has asked for while it throttles this client. */
   requestBytesMax = Number.POSITIVE_INFINITY;
   /** For how long the last response was due. */
@@ -94,13 +98,18 @@ export class ProduceLane {
 
   /**
    * Sends nothing more on this stream. Resolves when the broker has processed all requests, or when the connection has
-   * ended.
+   * ended. Resolves with false if the upload has not advanced for `timeoutMs`.
    */
-  finish(): Promise<void> {
-    if (!this.#stream.isOpen) return Promise.resolve();
+  finish(timers: Timers, timeoutMs: number): Promise<boolean> {
+    if (!this.#stream.isOpen) return Promise.resolve(true);
     this.#stream.end();
     return new Promise((resolve) => {
-      this.#onFinished = resolve;
+      const progress = { receivedBytes: () => -this.#stream.pendingBytes };
+      const timer = afterPeerTimeout(timers, timeoutMs, () => resolve(false), progress);
+      this.#onFinished = () => {
+        timer.cancel();
+        resolve(true);
+      };
     });
   }
 
@@ -110,7 +119,12 @@ export class ProduceLane {
     this.#open.delete(response.correlationId);
     this.link.confirm();
     this.requestBytesMax = response.requestBytesMax ?? Number.POSITIVE_INFINITY;
-    this.#events.onResponse(this, request, response);
+    const nowMs = this.#events.nowMs();
+    this.previousDelayMs = request.pending.delayAt(nowMs);
+    this.size.record(request.bytes, this.previousDelayMs);
+    // Later requests have shared the link with this one. An earlier request that it has overtaken gains no time.
+    for (const [id, { pending }] of this.#open) if (id > request.correlationId) pending.extend(nowMs);
+    this.#events.onResponse(request, response);
     this.link.checkRole(response, this.#open.size > 0);
   }
 
@@ -121,6 +135,7 @@ export class ProduceLane {
     this.#onFinished?.();
     const open = [...this.#open.values()];
     this.#open.clear();
+    this.size.reset();
     this.#events.onBroken(this, open, error);
   }
 }

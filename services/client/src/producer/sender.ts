@@ -1,5 +1,4 @@
 import type { broker } from '@naru/rpc';
-import { within } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import { PendingRequest } from '../cluster/pending-request.ts';
 import { Wakeups } from '../cluster/wakeups.ts';
@@ -100,13 +99,15 @@ export class Sender {
   }
 
   /**
-   * With acks=0, records succeed when they are sent, and may still be in flight. Waits for up to `request.timeout.ms`
-   * until the brokers have processed them.
+   * With acks=0, records succeed when they are sent, and may still be in flight. Waits until the brokers have
+   * processed them, or have made no progress for `request.timeout.ms`.
    */
   async finish(): Promise<void> {
     if (this.#settings.acks !== 0) return;
-    const finished = Promise.all([...this.#lanes.values()].map((lane) => lane.finish()));
-    await within({ runtime: this.#cluster.runtime }, this.#settings.requestTimeoutMs, finished);
+    const { runtime, logger } = this.#cluster;
+    const ends = [...this.#lanes.values()].map((lane) => lane.finish(runtime.timers, this.#settings.requestTimeoutMs));
+    if ((await Promise.all(ends)).includes(false))
+      logger.warn({}, 'records with acks=0 may be lost, because a broker has not read them within request.timeout.ms');
   }
 
   /** Stops the sender. Pending records fail with the error that `reason` returns for their outcome. */
@@ -212,7 +213,7 @@ export class Sender {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const lane of this.#lanes.values()) {
       for (const request of lane.openRequests) {
-        const checkMs = Math.min(request.deadlineMs, request.pending.nextCheckMs, request.expiresMs);
+        const checkMs = Math.min(request.pending.nextCheckMs, request.expiresMs);
         if (nowMs < checkMs && !request.pending.isOverdue && lane.throttle === undefined) {
           nextMs = Math.min(nextMs, checkMs);
           continue;
@@ -221,19 +222,18 @@ export class Sender {
         const resumeMs = this.#throttledUntilMs(lane, queues);
         if (resumeMs !== undefined) {
           // The broker does not read the request before the throttle ends.
-          request.deadlineMs = resumeMs + this.#settings.requestTimeoutMs;
-          request.pending = new PendingRequest(resumeMs);
+          request.pending = new PendingRequest(resumeMs, { timeoutMs: this.#settings.requestTimeoutMs });
         }
         request.pending.check(this.#cluster.metadata, lane.brokerId, nowMs);
-        if (request.deadlineMs <= nowMs || this.#isReplaced(request.pending, lane.brokerId, queues)) {
-          const level = request.deadlineMs <= nowMs || request.pending.isLate ? 'warn' : 'debug';
+        if (request.pending.isTimedOut || this.#isReplaced(request.pending, lane.brokerId, queues)) {
+          const level = request.pending.isTimedOut || request.pending.isLate ? 'warn' : 'debug';
           this.#cluster.logger[level]({ broker: lane.brokerId }, 'produce request timed out');
           lane.reset();
           break;
         }
         if (request.pending.isLate) this.#onLateResponse(lane, queues);
         request.expiresMs = this.#expireOpen(request, nowMs);
-        nextMs = Math.min(nextMs, request.deadlineMs, request.pending.nextCheckMs, request.expiresMs);
+        nextMs = Math.min(nextMs, request.pending.nextCheckMs, request.expiresMs);
       }
     }
     return nextMs;
@@ -333,7 +333,8 @@ export class Sender {
   #sendRequest(lane: ProduceLane, queues: readonly PartitionQueue[], from: number, nowMs: number): number {
     const parts: RequestPart[] = [];
     const partitions: broker.PartitionRecords[] = [];
-    const bytesMax = Math.min(this.#settings.requestBytesMax, lane.requestBytesMax);
+    const { acks, requestBytesMax, requestTimeoutMs, transactions } = this.#settings;
+    const bytesMax = Math.min(requestBytesMax, lane.requestBytesMax, acks === 0 ? requestBytesMax : lane.size.bytesMax);
     // Kafka accepts one batch per partition in a request.
     const batchesMax = this.#cluster.connections.protocol === 'kafka' ? 1 : Number.POSITIVE_INFINITY;
     let room = bytesMax;
@@ -352,7 +353,6 @@ export class Sender {
       partitions.push({ topic: queue.topic, topicId, partition: queue.partition, records });
     }
     if (parts.length === 0) return queues.length;
-    const { acks, requestTimeoutMs, transactions } = this.#settings;
     const correlationId = this.#nextCorrelationId++;
     this.#responses.counters.requests++;
     this.#responses.counters.bytes += bytesMax - room;
@@ -361,8 +361,8 @@ export class Sender {
       for (const part of parts) part.followAtMs = nowMs + followMs;
     const open = {
       correlationId,
-      deadlineMs: nowMs + requestTimeoutMs,
-      pending: new PendingRequest(nowMs, lane.previousDelayMs),
+      bytes: bytesMax - room,
+      pending: new PendingRequest(nowMs, { previousDelayMs: lane.previousDelayMs, timeoutMs: requestTimeoutMs }),
       expiresMs,
       parts,
     };
@@ -384,10 +384,8 @@ export class Sender {
     // The broker has moved to another address. Requests on the old connection end with it.
     if (known !== undefined && known.openCount > 0) return undefined;
     const lane = new ProduceLane(brokerId, link, {
-      onResponse: (responded, request, response) => {
-        responded.previousDelayMs = this.#cluster.nowMs() - request.pending.dueMs;
-        this.#responses.onResponse(request, response);
-      },
+      nowMs: () => this.#cluster.nowMs(),
+      onResponse: (request, response) => this.#responses.onResponse(request, response),
       onWritable: () => this.wake(),
       onBroken: (broken, open, error) => this.#onBroken(broken, open, error),
     });
