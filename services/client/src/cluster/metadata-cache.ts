@@ -176,8 +176,7 @@ export class MetadataCache {
     const describe = (): string | undefined => {
       // The state of the topic is unknown before the first response. A missing response is reported as a separate
       // problem.
-      const hasResponse = this.#image.topicErrors.has(name) || this.#image.topics.has(name);
-      return hasResponse ? `${this.#missingTopic(name, partitionsMin).message}; waiting for it` : undefined;
+      return this.#hasResponse(name) ? `${this.#missingTopic(name, partitionsMin).message}; waiting for it` : undefined;
     };
     const cached = this.#image;
     const check = (): TopicInfo | undefined => {
@@ -193,7 +192,14 @@ export class MetadataCache {
 
   /** Explains why `topic` has not resolved yet. */
   topicError(name: string, partitionsMin = 1): KafkaError {
-    return this.#lastError ?? this.#denial(name) ?? this.#missingTopic(name, partitionsMin);
+    if (this.#lastError !== undefined) return this.#lastError;
+    if (this.#hasResponse(name)) return this.#denial(name) ?? this.#missingTopic(name, partitionsMin);
+    const message = `no broker has returned the metadata of topic ${name} in time`;
+    return new TimeoutError(message, { topic: name, outcome: 'definite' });
+  }
+
+  #hasResponse(name: string): boolean {
+    return this.#image.topicErrors.has(name) || this.#image.topics.has(name);
   }
 
   /** Resolves after the next refresh, successful or not. Fails at the deadline or when the client is closed. */

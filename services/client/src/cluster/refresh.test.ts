@@ -32,3 +32,13 @@ test("a port that is not a broker's, such as a coordinator's, is reported as suc
   await expect(simulation.complete(listed)).rejects.toThrow('c1:2181 (it speaks gRPC but is not a broker)');
   await simulation.complete(client.close());
 });
+
+test('a topic is reported as missing only if a broker has said so', async () => {
+  const scripted = await ScriptedCluster.start(1);
+  scripted.addTopic('t', 1);
+  const producer = scripted.client().producer({ maxBlockMs: 500 });
+  const send = (topic: string): Promise<unknown> => scripted.run(producer.send({ topic, value: 'v' }));
+  await expect(send('missing')).rejects.toMatchObject({ name: 'UnknownTopicOrPartitionError' });
+  scripted.node(1).pause();
+  await expect(send('t')).rejects.toMatchObject({ name: 'TimeoutError', outcome: 'definite' });
+});
