@@ -83,10 +83,16 @@ describe.each(sdkProtocols)('with the protocol %s', (protocol) => {
     expect(up.carriedBytes).toBeLessThan(1.05 * load.count * load.bytes);
   });
 
-  test.each([{ brokers: 3, partitions: 24, count: 600, bytes: 10_000, megabits: 1 }])(
+  test.each([{ brokers: 3, partitions: 24, count: 600, bytes: 10_000, megabits: 1 }, largeRecord])(
     'a worker runs each job once: %o',
     async (load) => {
       const { sim, near, far, send, withinMs } = await start(load);
+      // A job must arrive before its lock expires.
+      const longerLocks = {
+        resource: { type: 'group', name: 'w' },
+        set: { 'share.record.lock.duration.ms': '60000' },
+      } as const;
+      if (load === largeRecord) await sim.complete(near.admin().incrementalAlterConfigs([longerLocks]).orThrow());
       const jobs: string[] = [];
       far.worker({ groupId: 'w', topics: ['t'] }, async (job) => void jobs.push(`${job.partition} ${job.offset}`));
       await sim.runFor(6_000);

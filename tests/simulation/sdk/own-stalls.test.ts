@@ -28,6 +28,7 @@ describe.each(sdkProtocols)('with the protocol %s', (protocol) => {
     const consumer = client.consumer({ groupId: 'g' });
     consumer.subscribe(['idle']);
     void consumer.run({}, async () => {});
+    client.worker({ groupId: 'w', topics: ['t'] }, async () => {});
     const work = (): Promise<unknown> =>
       Promise.all([
         producer.send({ topic: 't', value: 'v' }),

@@ -1,4 +1,5 @@
 import { type groups, shareMethods, type shares } from '@naru/rpc';
+import { earnedMsPerByte } from '@naru/runtime';
 import type { BrokerLink } from '../cluster/broker-link.ts';
 import { BrokerStream } from '../cluster/broker-stream.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -33,6 +34,8 @@ interface Pending {
   readonly maxWaitMs?: number;
   /** For how long the response has been due, without stalls of this process and throttles. */
   lateMs: number;
+  /** The part of `lateMs` in which a response was arriving. */
+  earnedMs?: number;
 }
 
 /** The revision of the share protocol that the worker implements. */
@@ -64,6 +67,8 @@ export class ShareSession {
   #lockDurationMs = Number.POSITIVE_INFINITY;
   #ending: Pending | undefined;
   readonly #createdMs: number;
+  #connectingMs = 0;
+  #seenBytes = 0;
   /** The time that the last acknowledgement took. */
   #previousDelayMs = 0;
 
@@ -139,13 +144,21 @@ export class ShareSession {
     const { cluster, config } = this.#parts;
     for (const locks of this.#locks.values()) locks.check(cluster.nowMs(), this.#lockDurationMs);
     if (this.#stream.throttle !== undefined) return;
+    const earnedMs = (this.#stream.receivedBytes - this.#seenBytes) * earnedMsPerByte;
+    this.#seenBytes = this.#stream.receivedBytes;
+    this.#connectingMs = this.#stream.isOpen ? 0 : this.#connectingMs + elapsedMs;
     let lateMs = 0;
+    let silentMs = 0;
     for (const pending of this.#pending) {
       pending.lateMs += elapsedMs;
       lateMs = Math.max(lateMs, pending.lateMs);
+      pending.earnedMs = Math.max(0, Math.min(pending.lateMs, (pending.earnedMs ?? 0) + earnedMs));
+      silentMs = Math.max(silentMs, pending.lateMs - pending.earnedMs);
     }
     const broker = this.#brokerId;
-    if (cluster.nowMs() >= this.dueMs + overdueAfterMs(this.#previousDelayMs)) cluster.metadata.suspect(broker);
+    // The first tick may have followed the request at once.
+    const waitedMs = Math.max(lateMs, this.#connectingMs) - elapsedMs;
+    if (waitedMs >= overdueAfterMs(this.#previousDelayMs)) cluster.metadata.suspect(broker);
     if (lateMs < overdueMs) return;
     // The locks have ended with the leadership, and their jobs would occupy the worker until the timeout.
     if (
@@ -154,7 +167,7 @@ export class ShareSession {
     ) {
       this.close(new TimeoutError(`broker ${broker} did not respond, and another broker has replaced it`, { broker }));
     }
-    if (lateMs < config['request.timeout.ms']) return;
+    if (silentMs < config['request.timeout.ms']) return;
     this.close(new TimeoutError(`broker ${broker} has not responded within request.timeout.ms`, { broker }));
   }
 
@@ -196,6 +209,8 @@ export class ShareSession {
 
   #onResponse(response: shares.ShareFetchResponse): void {
     if (this.isClosed) return;
+    // Complete responses earn no time for a request that they have overtaken.
+    this.#seenBytes = this.#stream.receivedBytes;
     if (response.lockDurationMs > 0) this.#lockDurationMs = response.lockDurationMs;
     if (response.errorCode !== 0) this.close(this.#errorOf(response));
     else if (response.isDelivery) this.#onDelivery(response);
