@@ -91,7 +91,8 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
 
   /**
    * Returns a function that undoes all later changes to the record, also inside its bytes and objects. Objects cannot
-   * be copied in general, so they are deserialized again. Requires `keepBytes`.
+   * be copied in general, so they are deserialized again. If that fails, the result has bytes and a new `error`.
+   * Requires `keepBytes`.
    */
   preserve(record: ConsumerRecord<K, V>): () => Promise<ConsumerRecord<K, V>> {
     const fields = { ...record };
@@ -107,7 +108,7 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
         try {
           if (typeof fields[part] === 'object') content[part] = await deserialized(kept && deserializer, raw, part);
         } catch (error) {
-          this.#logger.warn({ err: error, offset: String(raw.offset) }, `could not restore the ${part} of a record`);
+          return undecodable({ ...fields, ...copied(original) }, part, error);
         }
       }
       const restored = Object.isFrozen(record) ? blankRecord() : record;
@@ -152,19 +153,8 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
   }
 
   #failed(raw: ConsumerRecord, part: 'key' | 'value', cause: unknown, key?: unknown): Applied<K, V> {
-    const { topic, partition, offset } = raw;
-    const reason = messageOf(cause);
-    const message = `the ${part} of the record at offset ${offset} of ${topic}-${partition} cannot be deserialized: ${reason}`;
-    const error = new RecordDeserializationError(message, {
-      topic,
-      partition,
-      offset,
-      cause,
-      origin: part,
-      record: raw,
-    });
-    // The error handler may change its record, for example to forward it.
-    const unchanged = Object.assign(blankRecord(), raw, { error }) as unknown as ConsumerRecord<K, V>;
+    const unchanged = undecodable<K, V>(raw, part, cause);
+    const { error } = unchanged;
     if (key !== undefined) keysOfRawRecords.set(error, key);
     const result = typeof this.#onError === 'function' ? this.#onError(error) : this.#onError;
     if (!isThenable(result)) return this.#follow(result, error, unchanged);
@@ -214,4 +204,13 @@ function deserialized(
 
 function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof value === 'object' && typeof (value as PromiseLike<unknown> | null)?.then === 'function';
+}
+
+/** Returns the record as bytes. It is not that of the error, which an error handler may change to forward it. */
+function undecodable<K, V>(raw: ConsumerRecord, part: 'key' | 'value', cause: unknown): Required<ConsumerRecord<K, V>> {
+  const { topic, partition, offset } = raw;
+  const reason = messageOf(cause);
+  const message = `the ${part} of the record at offset ${offset} of ${topic}-${partition} cannot be deserialized: ${reason}`;
+  const error = new RecordDeserializationError(message, { topic, partition, offset, cause, origin: part, record: raw });
+  return Object.assign(blankRecord(), raw, { error }) as unknown as Required<ConsumerRecord<K, V>>;
 }

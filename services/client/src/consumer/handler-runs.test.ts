@@ -108,3 +108,21 @@ test.each([
     expect(seen).toEqual(first);
   }),
 );
+
+test('a record that cannot be deserialized again uses up an attempt', () =>
+  play(async (scene) => {
+    let isDown = false;
+    const deserialize = (bytes: Buffer) => (isDown ? expect.unreachable() : JSON.parse(String(bytes)));
+    const consumer = scene.consumer({ value: { deserialize } });
+    const seen: unknown[] = [];
+    await consumer.run({ retry: { attempts: 3, backoffMs: 100 } }, ({ value }, { attempt }) => {
+      if (seen.push([attempt, value.n++]) === 2) return void consumer.close();
+      isDown = true;
+      void scene.sleep(50).then(() => (isDown = false));
+      throw new Error('failed');
+    });
+    expect(seen).toEqual([
+      [1, 0],
+      [3, 0],
+    ]);
+  }, 1));

@@ -7,7 +7,7 @@ import { EventLoopShare } from '../event-loop-share.ts';
 import type { Producer } from '../producer/producer.ts';
 import type { Transaction } from '../producer/transactions/transaction.ts';
 import { partitionKey } from '../topic-partition.ts';
-import type { ConsumerRecord } from './consumer-record.ts';
+import { type ConsumerRecord, RecordDeserializationError } from './consumer-record.ts';
 import type { DeliveryGate } from './delivery-gate.ts';
 import { orderingKey } from './deserialization.ts';
 import { until } from './groups/processed-commits.ts';
@@ -352,11 +352,17 @@ export class RecordRunner<K, V> {
   async #handle(open: OpenRecords<K, V>, work: PartitionWork): Promise<boolean> {
     let record = open.take('running');
     const restore = this.#parts.preserve?.(record);
+    const firstError = record.error;
+    // A deserializer that fails during the restoration fails the next attempt.
+    const checked = (restored: ConsumerRecord<K, V>): ConsumerRecord<K, V> => {
+      if (restored.error !== firstError && restored.error instanceof RecordDeserializationError) throw restored.error;
+      return restored;
+    };
     const stopped = work.stopped.signal;
     const { signal } = work.lost;
     for (let attempt = 1 + (this.#failedAttempts.get(record) ?? 0); ; attempt++) {
       try {
-        await this.#inContext(() => callingRecord.run(open, this.#handler, record, { attempt, signal }));
+        await this.#inContext(() => callingRecord.run(open, this.#handler, checked(record), { attempt, signal }));
         return true;
       } catch (error) {
         const isLast = attempt >= (this.#options.retry?.attempts ?? 1);
@@ -364,7 +370,7 @@ export class RecordRunner<K, V> {
         record = await restore();
         if (isLast) {
           if (await this.#writeDeadLetter(record, error, work)) return true;
-          return this.#putBack(open, await restore());
+          return this.#putBack(open, checked(await restore()));
         }
         this.#cluster.logger.warn({ err: error, ...placeOf(record), attempt }, 'handler failed, retrying');
         const firstMs = this.#options.retry?.backoffMs;
@@ -373,7 +379,7 @@ export class RecordRunner<K, V> {
         await sleep(this.#cluster.runtime.timers, pauseMs, ended).catch(() => undefined);
         this.#failedAttempts.set(record, attempt);
         if (this.#stop.signal.aborted) return false;
-        if (!this.#admits(open)) return this.#putBack(open, record);
+        if (!this.#admits(open)) return this.#putBack(open, checked(record));
       }
     }
   }

@@ -53,6 +53,8 @@ export class Handover {
   /** Waits for the application to poll. Fails when the subscription has ended meanwhile. */
   async enter(): Promise<void> {
     const { gate, signal } = this.#parts;
+    // The gate has one place, which may belong to the next subscription by now.
+    signal.throwIfAborted();
     await gate.enter();
     if (!signal.aborted) return;
     gate.leave();
