@@ -1,11 +1,11 @@
 import { StreamsBuilder } from '@naru/streams';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { text, World } from './simulated-world.ts';
 
 const situations = ['a pending promise', 'a failed thread', 'a silent broker', 'a silent broker at the start'];
 const cases = situations.flatMap((one) => (['naru', 'kafka'] as const).map((protocol) => [one, protocol] as const));
 
-test.each(cases)('close keeps its deadline with %s over %s', async (situation, protocol) => {
+test.each(cases)('close keeps the earliest deadline with %s over %s', async (situation, protocol) => {
   const world = await World.start(['in']);
   const builder = new StreamsBuilder();
   builder
@@ -16,7 +16,23 @@ test.each(cases)('close keeps its deadline with %s over %s', async (situation, p
   if (!situation.includes('silent')) await world.write('in', { key: 'key', value: 'value' });
   else world.cluster.node('b1').pause();
   await world.sim.runFor(200);
+  void app.close();
+  await world.sim.runFor(10);
   const startMs = node.runtime.clock.monotonicMs();
   await world.sim.complete(app.close({ timeoutMs: 500 }));
   expect(node.runtime.clock.monotonicMs() - startMs).toBeLessThan(600);
+});
+
+test('a write that the deadline interrupts is no failure of its record', async () => {
+  const world = await World.start(['in', 'out']);
+  const [builder, onProductionError] = [new StreamsBuilder(), vi.fn(() => 'skip' as const)];
+  await world.write('in', { key: 'key', value: 'value' });
+  builder
+    .stream('in', text)
+    .peek(() => world.cluster.node('b1').pause())
+    .to('out', text);
+  const { app } = await world.run(() => builder.build(), { onProductionError });
+  await world.sim.runFor(1_000);
+  await world.sim.complete(app.close({ timeoutMs: 0 }));
+  expect(onProductionError).not.toHaveBeenCalled();
 });

@@ -25,6 +25,8 @@ export class Supervisor {
   readonly live = new Set<LiveThread>();
   failedThreads = 0;
   readonly #parts: SupervisorParts;
+  /** Includes the threads that have ended, and are leaving their group. */
+  readonly #open = new Set<StreamThread>();
   readonly #stop = new AbortController();
   #failure: { readonly error: unknown } | undefined;
 
@@ -46,7 +48,7 @@ export class Supervisor {
   stop(timeoutMs: number): void {
     this.#stop.abort();
     // A thread that cannot be reached has failed, and its `run` reports the cause.
-    for (const { thread } of this.live) thread.stop(timeoutMs).catch(() => {});
+    for (const thread of this.#open) thread.stop(timeoutMs).catch(() => {});
   }
 
   get #isStopping(): boolean {
@@ -67,6 +69,7 @@ export class Supervisor {
         if (!this.#isStopping) onChange();
         const closed = live.thread.close(action === 'stop-application');
         await closed.catch((err) => logger.warn({ err }, 'the thread failed to leave its group cleanly'));
+        this.#open.delete(live.thread);
       }
       if (!this.#isStopping) await sleep(runtime.timers, replaceMs, this.#stop.signal).catch(() => {});
     }
@@ -83,6 +86,7 @@ export class Supervisor {
       status: { state: 'rebalancing', active: [], standby: [], hosts: new Map(), problems: [] },
     };
     this.live.add(live);
+    this.#open.add(live.thread);
     return live;
   }
 

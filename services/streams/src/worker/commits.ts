@@ -65,11 +65,13 @@ export class Commits {
     }
     await this.#output.start();
     this.#status = 'ready';
+    this.#output.isAbandoned = false;
   }
 
   /** Abandons everything that was sent since the last commit. */
   abandon(): void {
     this.#status = 'abandoned';
+    this.#output.isAbandoned = true;
   }
 
   /** Sends the records that the tasks wrote during their turns. */

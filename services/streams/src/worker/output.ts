@@ -30,6 +30,8 @@ interface Rejection {
  * the same transaction; otherwise they are committed after the records. The object is replaced after an error.
  */
 export class Output {
+  /** While this is set, an error says nothing about its record, which is processed again. */
+  isAbandoned = false;
   readonly #producer: Producer;
   readonly #isExactlyOnce: boolean;
   readonly #now: () => number;
@@ -71,7 +73,7 @@ export class Output {
         this.#partitions.set(record.topic, (await this.#producer.partitionsFor(record.topic)).length);
       } catch (error) {
         if (isRecoverable(error) && !(error instanceof UnknownTopicOrPartitionError)) throw error;
-        handleRejection(task, record, error);
+        this.#handleRejection(task, record, error);
         index++;
       }
     }
@@ -86,7 +88,7 @@ export class Output {
       if (isRecoverable(error)) throw error;
       // The record has failed the transaction, so it cannot be skipped.
       if (this.#isExactlyOnce) throw new ProcessingError(record.writer, error, record.origin);
-      handleRejection(task, record, error);
+      this.#handleRejection(task, record, error);
       await this.write(task);
     }
   }
@@ -134,7 +136,7 @@ export class Output {
       try {
         this.#sendOne(task, record, partitions);
       } catch (error) {
-        handleRejection(task, record, error);
+        this.#handleRejection(task, record, error);
       }
     }
     return records.length;
@@ -157,12 +159,13 @@ export class Output {
       else if (changelog !== undefined) changelog.position = Math.max(changelog.position, Number(metadata?.offset) + 1);
     });
   }
-}
 
-/** Only a result can be skipped. Skipping a changelog record would make the store and its changelog diverge. */
-function handleRejection({ task }: ActiveTask, { kind, writer, origin }: TaskRecord, error: unknown): void {
-  if (kind !== 'result') throw new ProcessingError(writer, error, origin);
-  task.running.failures.handle('onProductionError', error, { operator: writer, source: origin, record: undefined });
+  /** Only a result can be skipped. Skipping a changelog record would make the store and its changelog diverge. */
+  #handleRejection({ task }: ActiveTask, { kind, writer, origin }: TaskRecord, error: unknown): void {
+    if (this.isAbandoned) throw error;
+    if (kind !== 'result') throw new ProcessingError(writer, error, origin);
+    task.running.failures.handle('onProductionError', error, { operator: writer, source: origin, record: undefined });
+  }
 }
 
 function sizeOf({ key, value, headers }: TaskRecord): number {

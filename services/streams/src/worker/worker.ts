@@ -44,10 +44,11 @@ export class Worker implements MembershipListener {
   /** True if the next poll must not block. */
   #hasWork = false;
   #wait: AbortController | undefined;
-  /** Set by `stop`. */
-  #deadline: Timer | undefined;
+  /** One for each call of `stop`. */
+  readonly #deadlines: Timer[] = [];
   #isOverdue = false;
   #hasEnded = false;
+  #isClosed = false;
   #failure: { readonly error: unknown } | undefined;
 
   constructor(context: ThreadContext) {
@@ -91,7 +92,7 @@ export class Worker implements MembershipListener {
   async run(): Promise<void> {
     const recover = (error: unknown): void => this.#recover(error);
     await this.#globals.start(this.#membership.consumer).catch((error) => this.onError(error));
-    while (this.#deadline === undefined && this.#failure === undefined) await this.#step().catch(recover);
+    while (this.#deadlines.length === 0 && this.#failure === undefined) await this.#step().catch(recover);
     await this.#commitNow([...this.#tasks.active.keys()], drainMs.closed).catch(recover);
     this.#hasEnded = true;
     this.#tasks.close();
@@ -101,14 +102,15 @@ export class Worker implements MembershipListener {
 
   /** Commits and stops. After the timeout, it waits neither for the commit nor for the group. */
   async stop(timeoutMs: number): Promise<void> {
-    if (this.#hasEnded) return;
-    this.#deadline ??= this.#context.runtime.timers.after(timeoutMs, () => {
+    if (this.#isClosed) return;
+    const deadline = this.#context.runtime.timers.after(timeoutMs, () => {
       const message = 'closing without a final commit: uncommitted records will be reprocessed';
       if (!this.#hasEnded) this.#context.logger.warn({ timeoutMs }, message);
       this.#isOverdue = true;
       this.#commits.abandon();
       void this.#client.close({ timeoutMs: 0 });
     });
+    this.#deadlines.push(deadline);
     this.#wake();
   }
 
@@ -119,9 +121,10 @@ export class Worker implements MembershipListener {
       if (stopsApplication) await this.#membership.stopApplication();
     } finally {
       const { consumer } = this.#membership;
-      await Promise.all([consumer.close({ timeoutMs: leaveMs }), this.#membership.close()]).finally(() =>
-        this.#deadline?.cancel(),
-      );
+      await Promise.all([consumer.close({ timeoutMs: leaveMs }), this.#membership.close()]).finally(() => {
+        this.#isClosed = true;
+        for (const deadline of this.#deadlines) deadline.cancel();
+      });
       await this.#client.close({ timeoutMs: 0 });
     }
   }
