@@ -74,8 +74,8 @@ export const workerMutants: readonly Mutant[] = [
   {
     name: 'blame-a-job-for-the-shutdown',
     file: `${worker}failed-jobs.ts`,
-    line: 'if (this.#isClosing && !(error instanceof PostponeError) && isOfShutdown(error, options.signal)) {',
-    wrong: 'if (this.#isClosing && !(error instanceof PostponeError) && false) {',
+    line: '} else if (this.#isClosing && !isFinal && (job.holder.isExtended || deliveryCount < deliveryLimit())) {',
+    wrong: '} else if (false) {',
     guard: 'worker',
     test: applications,
   },

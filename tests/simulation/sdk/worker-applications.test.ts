@@ -1,6 +1,6 @@
 // Workers whose applications change their jobs, block the event loop, or close at a bad moment.
 import assert from 'node:assert/strict';
-import { PostponeError } from '@naru/client';
+import { PostponeError, UnrecoverableError } from '@naru/client';
 import { describe, expect, test } from 'vitest';
 import { eventually, numbers } from '../../conformance/on-kafka/stage.ts';
 import { accepted, createQueue, lettersOf, startWorker } from '../../conformance/on-kafka/worker.ts';
@@ -47,19 +47,19 @@ describe.each(sdkProtocols)('protocol %s', (protocol) => {
     expect(longestMs).toBeLessThan(20);
   });
 
-  scenario('only a job that fails by itself dies during a shutdown', async (stage) => {
-    await createQueue(stage, 'q', ['sends', 'aborts', 'fails']);
+  scenario('only an unrecoverable job dies during a shutdown', async (stage) => {
+    await createQueue(stage, 'q', ['sends', 'queries', 'fails']);
     const [producer, stop] = [stage.client.producer(), new AbortController()];
     const { signal } = stop;
     const { worker, settles } = startWorker(stage, 'q', { ...once, concurrency: 3, signal }, async ({ value }) => {
       await stage.pause(1_000);
       if (value === 'sends') await producer.sendMany([{ topic: 'q', value }]);
-      throw value === 'aborts' ? signal.reason : new Error('failed');
+      throw value === 'queries' ? new Error('the pool has ended') : new UnrecoverableError('failed');
     });
     await eventually(stage, () => assert.equal(worker.health().runningJobs, 3));
     stop.abort('SIGTERM');
     await producer.close();
-    await settles('sends released', 'aborts released', 'fails rejected');
+    await settles('sends released', 'queries released', 'fails rejected');
   });
 
   scenario('a later close shortens the wait for a silent coordinator', async (stage, { sim }) => {

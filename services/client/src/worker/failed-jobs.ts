@@ -5,8 +5,7 @@ import { captureContext } from '../async-context.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ConsumerRecord, Deserializers } from '../consumer/consumer-record.ts';
 import { type DeadLetterWriter, describeError, placeOf } from '../consumer/record-runner.ts';
-import { IllegalStateError, type KafkaError } from '../errors.ts';
-import { causesOf } from '../thrown.ts';
+import type { KafkaError } from '../errors.ts';
 import type { Attempt, Failure } from './attempt.ts';
 import type { Job } from './job.ts';
 import type { OutageDetector } from './outage-detector.ts';
@@ -51,11 +50,6 @@ export class FailedJobs<K, V> {
     const attempts = failureCount === undefined && isSuspect ? undefined : options.retry?.attempts;
     const isLast = isFinal || failures >= Math.min(attempts ?? Infinity, deliveryLimit());
     const fields = { err: error, ...placeOf(job.origin), attempt: deliveryCount };
-    if (this.#isClosing && !(error instanceof PostponeError) && isOfShutdown(error, options.signal)) {
-      cluster.logger.warn(fields, 'job interrupted by the shutdown, returning it');
-      job.acknowledge(ackTypes.return);
-      return;
-    }
     let postponedMs: number | undefined;
     if (error instanceof PostponeError) postponedMs = error.delayMs;
     else if (!isFinal) postponedMs = outages?.onFailure(`${job}`, serial, error, isLast);
@@ -67,6 +61,10 @@ export class FailedJobs<K, V> {
       const delayMs = backoffMs(failures - 1, options.retry?.backoffMs ?? defaultBackoffMs, delayMsMax);
       cluster.logger.warn(fields, 'job failed, retrying');
       void this.#retry(job, Math.ceil(delayMs));
+    } else if (this.#isClosing && !isFinal && (job.holder.isExtended || deliveryCount < deliveryLimit())) {
+      // The application may have closed what the job needs. At its limit, Kafka would drop the job without a letter.
+      cluster.logger.warn(fields, 'job failed during the shutdown, returning it');
+      job.acknowledge(ackTypes.return);
     } else {
       cluster.logger.error(fields, `job failed, ${deadLetter ? 'writing its dead letter' : 'rejecting it'}`);
       void this.#reject(attempt, error);
@@ -175,14 +173,4 @@ export class FailedJobs<K, V> {
   #sleep(delayMs: number, signal: AbortSignal): Promise<void> {
     return sleep(this.#parts.cluster.runtime.timers, delayMs, signal).catch(() => undefined);
   }
-}
-
-/** Other errors count even during a shutdown, or a failing job would never die in a program that runs briefly. */
-function isOfShutdown(error: unknown, signal: AbortSignal | undefined): boolean {
-  return [error, ...causesOf(error)].some(
-    (one) =>
-      (one instanceof IllegalStateError && one.message.includes(' closed')) ||
-      Object(one).name === 'AbortError' ||
-      (signal?.aborted && one === signal.reason),
-  );
 }
