@@ -100,7 +100,9 @@ function topologyOf(program: Program, inputs: Inputs): Topology {
   const stepOf = (name: string, isAwaited: boolean): Step => {
     const body = careless(program, name, { isAwaited, carelessness: program.carelessness / 2 });
     return (id, argument, result) => {
-      const input: Partial<Input> = inputs.all.find((each) => each.id === id) ?? {};
+      // An earlier function may have replaced the value.
+      const { headers = [] } = Object(argument);
+      const input: Partial<Input> = inputs.all.find((each) => each.id === id) ?? inputs.find({ headers }) ?? {};
       program.note(`  ${name} receives`, id);
       const returned = body([argument], result, (isOk, how) => {
         input.hasFailed ||= !isOk;
