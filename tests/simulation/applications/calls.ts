@@ -53,7 +53,9 @@ const internalError =
 
 export function onError(program: Program, name: string, error: unknown): void {
   program.note(`  ${name} fails with`, error);
-  if (error instanceof Error) program.check(!internalError.test(`${error}`), 'errors name their cause', error.stack);
+  if (!(error instanceof Error)) return;
+  program.check(!internalError.test(`${error}`), 'errors name their cause', error.stack);
+  program.check(!/changed-\d|topic changed/.test(error.message), 'a call reads its arguments at once', name, error);
 }
 
 function optionsIn(value: unknown): string[] {

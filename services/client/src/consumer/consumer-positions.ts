@@ -76,7 +76,8 @@ export class ConsumerPositions<K, V> {
     return state;
   }
 
-  async position(partition: TopicPartition, options: PollOptions): Promise<bigint> {
+  async position(given: TopicPartition, options: PollOptions): Promise<bigint> {
+    const partition = { topic: given.topic, partition: given.partition };
     const deadlineMs = this.#apiDeadline();
     for (;;) {
       this.#lifecycle.checkInGroup();
@@ -125,7 +126,9 @@ export class ConsumerPositions<K, V> {
       if (!(Number.isSafeInteger(timestamp) && timestamp >= 0))
         throw new IllegalStateError(`${timestamp} is not a time in milliseconds`, { topic, partition });
     }
-    return (await this.#lookup(queries)).map(offsetAtTime);
+    return (
+      await this.#lookup(queries.map(({ topic, partition, timestamp }) => ({ topic, partition, timestamp })))
+    ).map(offsetAtTime);
   }
 
   lag(): PartitionLag[] {

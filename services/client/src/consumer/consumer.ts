@@ -1,3 +1,4 @@
+import { within } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { PartitionInfo } from '../cluster/metadata.ts';
 import type { ConsumerConfig } from '../config.ts';
@@ -31,7 +32,13 @@ import { ConsumerGroup } from './groups/consumer-group.ts';
 import type { ConsumerHealth, MemberIdentity, RebalanceListener } from './groups/group-host.ts';
 import { without } from './groups/handover.ts';
 import { RecordDelivery } from './record-delivery.ts';
-import type { ExactlyOnceOptions, RecordHandler, RunOptions, TransactionalHandler } from './record-runner.ts';
+import {
+  callingHandlerMs,
+  type ExactlyOnceOptions,
+  type RecordHandler,
+  type RunOptions,
+  type TransactionalHandler,
+} from './record-runner.ts';
 
 /**
  * Reads records from the partitions that its group assigns (`subscribe`) or from explicitly assigned partitions
@@ -128,7 +135,10 @@ export class Consumer<K = Buffer, V = Buffer> {
     this.#lifecycle.checkOpen();
     if (!this.#group?.isSubscribed) return this.#replaceAssignment([]);
     try {
-      await this.#group.unsubscribe(closeTimeoutMs);
+      // A listener that awaits this call would wait for itself.
+      const mayBeListener = this.#group.isInLastListener;
+      const ended = this.#group.unsubscribe(closeTimeoutMs);
+      await (mayBeListener ? within(this.#cluster, callingHandlerMs, ended) : ended);
     } finally {
       this.#partitions.forgetPaused();
     }

@@ -142,3 +142,32 @@ test('the committed offsets are requested again after an error of a former membe
     };
     expect(await scene.consumer({ heartbeatIntervalMs: 100 }).poll(20_000)).toHaveLength(20);
   }));
+
+test('a loop continues when a commit has become due during a slow listener', () =>
+  play(async (scene) => {
+    const consumer = scene.consumer({ partitionAssignmentStrategy: 'cooperative-sticky', heartbeatIntervalMs: 100 });
+    consumer.subscribe(['t'], { onPartitionsAssigned: () => scene.sleep(6_000) });
+    for await (const { offset } of consumer) {
+      if (offset === 19n) break;
+      if (offset === 0n) scene.groups.rebalance();
+      await scene.sleep(500);
+    }
+    expect(scene.cluster.simulation.nowMs).toBeLessThan(25_000);
+  }));
+
+test('a deserializer that closes its consumer ends the loop', () =>
+  play(async (scene) => {
+    const deserialize = (): Promise<void> => consumer.close().then(() => scene.sleep(100_000));
+    const consumer = scene.consumer({ value: { deserialize } });
+    for await (const _ of consumer) expect.unreachable();
+    expect(scene.cluster.simulation.nowMs).toBeLessThan(5_000);
+  }));
+
+test('a listener that awaits a second unsubscribe does not block the first', () =>
+  play(async (scene) => {
+    const consumer = scene.consumer();
+    consumer.subscribe(['t'], { onPartitionsRevoked: () => consumer.unsubscribe() });
+    await consumer.poll(5_000);
+    await consumer.unsubscribe();
+    expect(scene.groups.members.size).toBe(0);
+  }));

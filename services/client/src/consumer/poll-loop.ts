@@ -98,11 +98,14 @@ export class PollLoop<K, V> {
           else held?.push(...records);
           const isIdle = records.length === 0 && !isEnough?.();
           const commitCheckMs = (isIdle ? group?.commitIfDue() : undefined) ?? Number.POSITIVE_INFINITY;
-          if (!isIdle || budget?.isSpent || cluster.nowMs() >= deadlineMs) {
+          // The commit may be all that the caller was waiting for.
+          if (!isIdle || isEnough?.() || budget?.isSpent || cluster.nowMs() >= deadlineMs) {
             if (!channels.receive.hasSubscribers) return records;
             for (const open of records) announceReceived(name, open.allWaiting, beganMs, cluster.runtime.clock);
             return records;
           }
+          // A deserializer may have ended the poll, and nothing was waiting for its wakeup.
+          this.#checkBeforeRead(signal);
           const isMore = mayRead && buffered.isInterrupted;
           await this.arrival(isMore ? 0 : Math.min(deadlineMs, commitCheckMs), signal);
         } else {

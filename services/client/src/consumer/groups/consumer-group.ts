@@ -63,6 +63,8 @@ export class ConsumerGroup {
   readonly #gate: PollGate;
   readonly #closing = new AbortController();
   #session: Session | undefined;
+  /** Whether the end of the subscription is waiting for the rebalance listener. */
+  isInLastListener = false;
   #isEnding = false;
   #unsubscribing: Promise<void> | undefined;
   /** A subscription that begins when the previous one has ended. */
@@ -230,7 +232,9 @@ export class ConsumerGroup {
       if (!session.membership.isLost) await this.#processed.beforeRevoke(held, deadlineMs);
       session.membership.checkSession();
       const { isLost } = session.membership;
+      this.isInLastListener = true;
       await session.handover.callListener(isLost ? 'lost' : 'revoked', held);
+      this.isInLastListener = false;
       this.#host.replaceAssignment([], isLost ? 'lost' : 'revoked');
     }
     await session.membership.leave('the consumer unsubscribed', deadlineMs - this.#cluster.nowMs());
