@@ -253,9 +253,10 @@ export class Client {
       this.#isClosed = true;
       const closed = [...this.#open].map((part) => part.close(left));
       // An admin has no time limit of its own, and its connection to a silent broker lingers.
-      return left.timeoutMs
-        ? closed.map((one) => within({ runtime: this.#runtime }, Number(left.timeoutMs), one))
-        : closed;
+      const limitMs = Math.max(left.timeoutMs ?? 0, disconnectMs);
+      return left.timeoutMs === undefined
+        ? closed
+        : closed.map((one) => within({ runtime: this.#runtime }, limitMs, one));
     });
     await closeInOrder(this.#runtime, options.timeoutMs, steps);
     this.#open.clear();
@@ -301,6 +302,8 @@ export class Client {
 
 /** How long producers stay open for the body of a loop. It is short, because that body may be awaiting `close`. */
 const loopBodyMs = 2_000;
+/** Even without time left, healthy connections may end before `close` returns. */
+const disconnectMs = 50;
 
 /** Just below the largest request that brokers accept by default, so that the topic limits the size of a letter. */
 const letterBytesMax = 100_000_000;

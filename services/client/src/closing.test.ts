@@ -89,3 +89,13 @@ test('an error of a listener is thrown after the producers have closed', () =>
     await expect(scene.client.close()).rejects.toThrow('failed');
     expect(producer.health().status).toBe('closed');
   }));
+
+test('a close without time does not wait for the connection of an admin to a silent broker', () =>
+  play(async (scene) => {
+    await scene.client
+      .admin()
+      .describeCluster()
+      .catch(() => {});
+    scene.cluster.simulation.network.cut(scene.cluster.clientNode.name, 'b1');
+    expect(await durationOf(scene, scene.client.close({ timeoutMs: 0 }))).toBeLessThan(100);
+  }));

@@ -33,6 +33,8 @@ export class Program {
   depth = 0;
   /** An outage or a long stall has begun, which explains timeouts. */
   isDisturbed = false;
+  /** The SDK has logged that records expired, after which later records of their partition may be stored. */
+  hasExpiredSends = false;
   hasActed = false;
   isClosing = false;
   /** A call of `close` has a time limit, or may wait for its own caller. This explains unfinished work. */

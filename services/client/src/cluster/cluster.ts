@@ -87,7 +87,7 @@ export class Cluster implements ClusterContext {
     this.#closing.abort(closedError());
     this.metadata.close();
     this.problems.close();
-    this.onClosed?.();
-    await Promise.all(this.connections.close());
+    // Until the connections have ended, a `close` of the client must be able to shorten the wait for them.
+    await Promise.all(this.connections.close()).finally(this.onClosed);
   }
 }

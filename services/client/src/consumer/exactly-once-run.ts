@@ -11,7 +11,7 @@ import {
   UnknownTransactionEndError,
 } from '../errors.ts';
 import type { Transaction } from '../producer/transactions/transaction.ts';
-import { partitionKey } from '../topic-partition.ts';
+import { partitionKey, type TopicPartition } from '../topic-partition.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
 import type { OffsetToCommit } from './groups/committed-offset.ts';
 import type { ConsumerGroup } from './groups/consumer-group.ts';
@@ -182,18 +182,25 @@ export class ExactlyOnceRun<K, V> {
         // The commit waits for the offsets together with the records.
         void transaction.sendOffsets(offsets, { groupId: this.#parts.config['group.id'], ...identity });
       });
+      for (const next of offsets) this.#reassigned(input, next)?.seek(Number(next.offset), next.leaderEpoch);
       partitions.onCommitted(offsets);
       for (const { topic, partition, offset } of offsets) partitions.find(topic, partition)?.onTaken(Number(offset));
       this.#host.endRunner();
     } catch (error) {
       this.#host.endRunner();
-      const retained = [...input.shares].filter(([, { state }]) => state.isAssigned);
+      const retained = [...input.shares].filter(([, { state }]) => state.isAssigned || this.#reassigned(input, state));
       partitions.restart(new Map(retained.map(([key, { firstOffset }]) => [key, firstOffset])));
       throw error;
     } finally {
       progress.finish();
     }
     if (count > 0) this.#adapt(count, handledMs - beganMs, cluster.nowMs() - handledMs);
+  }
+
+  /** A partition that `assign` has removed and added during the transaction may have loaded an outdated offset. */
+  #reassigned({ shares }: Input<K, V>, { topic, partition }: TopicPartition): PartitionState<K, V> | undefined {
+    const state = this.#parts.partitions.find(topic, partition);
+    return state?.isTouched || state === shares.get(partitionKey(topic, partition))?.state ? undefined : state;
   }
 
   /** The longer a commit takes, the more records a transaction contains. */
@@ -289,7 +296,7 @@ function problemOf(config: ConsumerConfig, options: object): string | undefined 
 function isTransient(error: unknown): boolean {
   if (error instanceof UnknownTransactionEndError) return true;
   const cause = error instanceof TransactionAbortableError && error.cause instanceof KafkaError ? error.cause : error;
-  if (!(cause instanceof KafkaError)) return false;
+  if (!(cause instanceof KafkaError) || (error as KafkaError).fatal) return false;
   if (transientCodes.has(cause.code)) return true;
   return cause.retriable && !(cause instanceof UnknownTopicOrPartitionError);
 }

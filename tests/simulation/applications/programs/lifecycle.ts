@@ -15,6 +15,7 @@ export function clientOptions(program: Program, protocol = program.pick(['naru',
   const body = careless(program, 'logger', { carelessness: 0.1 });
   const log = (fields: { err?: unknown }, message: string): unknown => {
     program.note(`  log: ${message}`, ...(fields.err ? [fields.err] : []));
+    program.hasExpiredSends ||= fields.err instanceof Error && fields.err.message.includes('delivery.timeout.ms');
     return body([], undefined);
   };
   return {

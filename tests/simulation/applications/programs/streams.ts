@@ -152,7 +152,7 @@ async function verify(program: Program, inputs: Inputs, isExact: boolean): Promi
   for (const { value } of await stage.read('out')) {
     const input = inputs.all.find(({ id, isSkipped }) => id === `${value}` && !isSkipped);
     if (input === undefined) continue;
-    inputs.checkOrder(input, 'partition');
+    if (isExact || !program.hasExpiredSends) inputs.checkOrder(input, 'partition');
     input.isDone = true;
   }
   inputs.passesFailures = false;
