@@ -55,3 +55,17 @@ test('a consumer whose handler spends every slice does not starve another one', 
     expect(order).toHaveLength(38);
     expect(order.join('')).not.toMatch(/0000|1111/);
   }));
+
+test('a stall does not earn a long slice', () =>
+  ScriptedReading.play(async (scene) => {
+    let calls = 0;
+    const { timers } = scene.cluster.clientNode.runtime;
+    const afterStall = new Promise<number>((resolve) => {
+      void scene.consumer({ groupId }).run({}, () => {
+        if (scene.blockedMs === 0) timers.nextTurn(() => (scene.blockedMs += 1_000));
+        if (scene.blockedMs >= 1_000 && calls++ === 0) timers.nextTurn(() => resolve(2 * calls));
+        scene.blockedMs += 2;
+      });
+    });
+    expect(await afterStall).toBeLessThan(20);
+  }, 200));

@@ -2,7 +2,8 @@ import type { Runtime, Timers } from '@naru/runtime';
 
 /** How long the application's functions are called without a turn of the event loop. */
 export const sliceMs = 4;
-const sliceMsMax = 50;
+/** Timers stay less than 20 ms late, also in the slice after a single stall. */
+const sliceMsMax = 12;
 
 const shares = new WeakMap<Timers, EventLoopShare>();
 
