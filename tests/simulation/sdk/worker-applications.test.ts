@@ -62,6 +62,19 @@ describe.each(sdkProtocols)('protocol %s', (protocol) => {
     await settles('sends released', 'queries released', 'fails rejected');
   });
 
+  scenario('a dead letter whose deserializer has timed out has bytes and an error', async (stage) => {
+    await createQueue(stage, 'q', ['slow']);
+    const value = { deserialize: () => new Promise<never>(() => {}) };
+    const letter = await new Promise((resolve) => {
+      const deadLetter = async (record: unknown) => resolve(record);
+      stage.client.worker(
+        { groupId: 'q', topics: ['q'], retry: { attempts: 1 }, jobTimeoutMs: 100, value, deadLetter },
+        () => {},
+      );
+    });
+    expect(letter).toMatchObject({ value: Buffer.from('slow'), error: { name: 'JobTimeoutError' } });
+  });
+
   scenario('a later close shortens the wait for a silent coordinator', async (stage, { sim }) => {
     const { worker } = startWorker(on(sim.addNode('app'), stage, { protocol }), 'missing');
     await eventually(stage, () => assert.equal(worker.health().status, 'stable'));

@@ -5,7 +5,7 @@ import { captureContext } from '../async-context.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ConsumerRecord, Deserializers } from '../consumer/consumer-record.ts';
 import { type DeadLetterWriter, describeError, placeOf } from '../consumer/record-runner.ts';
-import type { KafkaError } from '../errors.ts';
+import { JobTimeoutError, type KafkaError } from '../errors.ts';
 import type { Attempt, Failure } from './attempt.ts';
 import type { Job } from './job.ts';
 import type { OutageDetector } from './outage-detector.ts';
@@ -154,6 +154,8 @@ export class FailedJobs<K, V> {
     let record: ConsumerRecord = job.originalRecord();
     if (typeof options.deadLetter === 'function') {
       if (isDeserialized) await deserializers.apply(record);
+      // A deserializer has timed out, and `error` is how the application recognizes bytes.
+      else if (error instanceof JobTimeoutError) Object.assign(record, { error });
       job.restore(record);
       record = job.record;
     }
