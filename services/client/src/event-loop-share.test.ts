@@ -69,3 +69,20 @@ test('a stall does not earn a long slice', () =>
     });
     expect(await afterStall).toBeLessThan(20);
   }, 200));
+
+test.each([10, 50, 200])('beside other work of %i ms in every turn, a consumer gets a third of the time', (otherMs) =>
+  ScriptedReading.play(async (scene) => {
+    const { timers } = scene.cluster.clientNode.runtime;
+    let calls = 0;
+    const doOtherWork = () => {
+      scene.blockedMs += otherMs;
+      if (calls < 2_000) timers.nextTurn(doOtherWork);
+    };
+    void scene.consumer({ groupId }).run({}, () => {
+      if (calls++ === 0) timers.nextTurn(doOtherWork);
+      scene.blockedMs += 2;
+    });
+    await scene.sleep(1_000);
+    expect((2 * calls) / scene.blockedMs).toBeCloseTo(1 / 3, 1);
+  }, 2_000),
+);

@@ -2,8 +2,9 @@ import type { Runtime, Timers } from '@naru/runtime';
 
 /** How long the application's functions are called without a turn of the event loop. */
 export const sliceMs = 4;
-/** Timers stay less than 20 ms late, also in the slice after a single stall. */
-const sliceMsMax = 12;
+const sliceMsMax = 100;
+/** A slice grows gradually, so that timers stay less than 20 ms late after a single stall. */
+const sliceGrowthMax = 3;
 
 const shares = new WeakMap<Timers, EventLoopShare>();
 
@@ -14,6 +15,7 @@ const shares = new WeakMap<Timers, EventLoopShare>();
 export class EventLoopShare {
   readonly #runtime: Runtime;
   #untilMs = Number.NEGATIVE_INFINITY;
+  #lastSliceMs = sliceMs;
   #turn: Promise<void> | undefined;
 
   static of(runtime: Runtime): EventLoopShare {
@@ -37,7 +39,9 @@ export class EventLoopShare {
       timers.nextTurn(() => {
         const nowMs = clock.monotonicMs();
         // In a busy process, a fixed slice would leave the consumers almost no time.
-        this.#untilMs = nowMs + Math.min(sliceMsMax, Math.max(sliceMs, (nowMs - askedMs) / 2));
+        const wantedMs = Math.max(sliceMs, (nowMs - askedMs) / 2);
+        this.#lastSliceMs = Math.min(wantedMs, sliceGrowthMax * this.#lastSliceMs, sliceMsMax);
+        this.#untilMs = nowMs + this.#lastSliceMs;
         this.#turn = undefined;
         resolve();
       });
