@@ -107,7 +107,7 @@ export class AssignedPartitions<K, V> {
     this.#pausedBefore = new Set();
   }
 
-  /** Called at each poll. A position that has moved is committed only if the application goes on reading. */
+  /** Called at each poll. A position that has moved is committed only if the application polls again. */
   markProcessed(): void {
     for (const state of this.activity.moved) if (state.progress.open.size === 0) this.#mark(state);
   }

@@ -134,6 +134,7 @@ interface PartitionWork {
 
 /** Records that must be handled sequentially. A lane exists while it is ready or its handler is running. */
 interface Lane<K, V> {
+  readonly partition: string;
   readonly key: string;
   waiting: OpenRecords<K, V>[];
 }
@@ -145,7 +146,8 @@ export class RecordRunner<K, V> {
   readonly #handler: RecordHandler<K, V>;
   readonly #parts: RunnerParts<K, V>;
   readonly #partitions = new Map<PartitionState<K, V>, PartitionWork>();
-  readonly #lanes = new Map<string, Lane<K, V>>();
+  /** By the name of the partition, because a handler can outlive an assignment, and then by key. */
+  readonly #lanes = new Map<string, Map<string, Lane<K, V>>>();
   readonly #ready: Lane<K, V>[] = [];
   readonly #concurrency: number;
   readonly #stop = new AbortController();
@@ -218,7 +220,8 @@ export class RecordRunner<K, V> {
     const caller = callingRecord.getStore() as OpenRecords<K, V>;
     const callerDeadlineMs = this.#cluster.nowMs() + callingHandlerMs;
     for (const state of states) this.#partitions.get(state)?.stopped.abort();
-    for (const open of [...this.#running].filter(({ state }) => states.includes(state))) {
+    const leaving = new Set(states);
+    for (const open of [...this.#running].filter(({ state }) => leaving.has(state))) {
       const ended = this.#until(() => !this.#running.has(open) || !this.#partitions.has(open.state));
       await (open === caller ? until(this.#cluster, ended, callerDeadlineMs) : ended);
     }
@@ -231,7 +234,7 @@ export class RecordRunner<K, V> {
     if (work === undefined) return;
     work.stopped.abort();
     work.stopped = new AbortController();
-    this.#removeClosed();
+    this.#removeClosed(state);
   }
 
   /** Aborts the signal of the partition's running handlers. Their results no longer count. */
@@ -269,14 +272,12 @@ export class RecordRunner<K, V> {
       this.#partitions.set(state, work);
     }
     if (work.stopped.signal.aborted) work.stopped = new AbortController();
-    const key =
-      this.#options.orderBy === 'key'
-        ? `${work.name}/${keyText(open.waiting && orderingKey(open.waiting))}`
-        : work.name;
-    let lane = this.#lanes.get(key);
+    const key = this.#options.orderBy === 'key' ? keyText(open.waiting && orderingKey(open.waiting)) : '';
+    const lanes = this.#lanes.get(work.name) ?? new Map<string, Lane<K, V>>();
+    let lane = lanes.get(key);
     if (lane === undefined) {
-      lane = { key, waiting: [] };
-      this.#lanes.set(key, lane);
+      lane = { partition: work.name, key, waiting: [] };
+      this.#lanes.set(work.name, lanes.set(key, lane));
       this.#ready.push(lane);
     }
     lane.waiting.push(open);
@@ -309,14 +310,14 @@ export class RecordRunner<K, V> {
 
   #admits(open: OpenRecords<K, V>): boolean {
     if (open.stage !== 'closed' && this.#parts.gate.admits(open.state)) return true;
-    this.#removeClosed();
+    this.#removeClosed(open.state);
     return false;
   }
 
   /** Frees the places of the records that were put back or discarded. */
-  #removeClosed(): void {
-    this.#waitingCount = 0;
-    for (const lane of this.#lanes.values()) {
+  #removeClosed({ topic, partition }: PartitionState<K, V>): void {
+    for (const lane of this.#lanes.get(partitionKey(topic, partition))?.values() ?? []) {
+      this.#waitingCount -= lane.waiting.length;
       lane.waiting = lane.waiting.filter((open) => open.stage !== 'closed');
       this.#waitingCount += lane.waiting.length;
     }
@@ -325,8 +326,10 @@ export class RecordRunner<K, V> {
 
   /** Called at the end of the lane's turn. A lane that has more records is queued again. */
   #continue(lane: Lane<K, V>): void {
-    if (lane.waiting.length > 0) this.#ready.push(lane);
-    else this.#lanes.delete(lane.key);
+    if (lane.waiting.length > 0) return void this.#ready.push(lane);
+    const lanes = this.#lanes.get(lane.partition);
+    lanes?.delete(lane.key);
+    if (lanes?.size === 0) this.#lanes.delete(lane.partition);
   }
 
   async #work(open: OpenRecords<K, V>, lane: Lane<K, V>): Promise<void> {
@@ -388,7 +391,7 @@ export class RecordRunner<K, V> {
     if (open.stage === 'closed') return false;
     open.reopen(restored);
     open.state.putBack();
-    this.#removeClosed();
+    this.#removeClosed(open.state);
     return false;
   }
 
