@@ -99,3 +99,14 @@ test('a close without time does not wait for the connection of an admin to a sil
     scene.cluster.simulation.network.cut(scene.cluster.clientNode.name, 'b1');
     expect(await durationOf(scene, scene.client.close({ timeoutMs: 0 }))).toBeLessThan(100);
   }));
+
+test('a later close of the client shortens the wait of a consumer for its connection to a silent broker', () =>
+  play(async (scene) => {
+    const consumer = scene.consumer({ groupId: '' });
+    await consumer.poll(1_000);
+    scene.cluster.simulation.network.cut(scene.cluster.clientNode.name, 'b1');
+    const first = durationOf(scene, consumer.close());
+    await scene.sleep(10);
+    await scene.client.close({ timeoutMs: 0 });
+    expect(await first).toBeLessThan(100);
+  }));

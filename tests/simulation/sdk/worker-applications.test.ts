@@ -62,6 +62,22 @@ describe.each(sdkProtocols)('protocol %s', (protocol) => {
     await settles('sends released', 'queries released', 'fails rejected');
   });
 
+  scenario('a job that fails during every shutdown dies at the delivery limit', async (stage) => {
+    await createQueue(stage, 'q', ['bad']);
+    const runOneJob = async () => {
+      const stop = new AbortController();
+      const { worker } = startWorker(stage, 'q', { ...once, signal: stop.signal }, async () => {
+        stop.abort();
+        await stage.pause(100);
+        throw new Error('failed');
+      });
+      await worker.done;
+      return worker.counters.rejected;
+    };
+    for (const rejected of [0, 0, 0, 0, 1]) expect(await runOneJob()).toBe(rejected);
+    expect(await lettersOf(stage, 'q', 1)).toMatchObject([{ value: 'bad' }]);
+  });
+
   scenario('a dead letter whose deserializer has timed out has bytes and an error', async (stage) => {
     await createQueue(stage, 'q', ['slow']);
     const value = { deserialize: () => new Promise<never>(() => {}) };

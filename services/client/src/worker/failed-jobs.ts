@@ -61,10 +61,11 @@ export class FailedJobs<K, V> {
       const delayMs = backoffMs(failures - 1, options.retry?.backoffMs ?? defaultBackoffMs, delayMsMax);
       cluster.logger.warn(fields, 'job failed, retrying');
       void this.#retry(job, Math.ceil(delayMs));
-    } else if (this.#isClosing && !isFinal && (job.holder.isExtended || deliveryCount < deliveryLimit())) {
-      // The application may have closed what the job needs. At its limit, Kafka would drop the job without a letter.
-      cluster.logger.warn(fields, 'job failed during the shutdown, returning it');
-      job.acknowledge(ackTypes.return);
+    } else if (this.#isClosing && !isFinal && deliveryCount < deliveryLimit()) {
+      // The application may have closed what the job needs. The delivery counts, because a bad job would otherwise
+      // occupy every process that runs only one job.
+      cluster.logger.warn(fields, 'job failed during the shutdown, releasing it');
+      job.acknowledge(ackTypes.release);
     } else {
       cluster.logger.error(fields, `job failed, ${deadLetter ? 'writing its dead letter' : 'rejecting it'}`);
       void this.#reject(attempt, error);
