@@ -1,14 +1,13 @@
 import { join } from 'node:path';
-import { defaultExclude, defineConfig } from 'vitest/config';
-import { tiers } from './scripts/test-tiers.ts';
+import { defineConfig } from 'vitest/config';
+import { filesOfTiers, testFiles } from './scripts/test-tiers.ts';
 
 const { NARU_TEST_REPORT: json, NARU_TEST_JUNIT: junit } = process.env;
 const outputFile = { ...(json ? { json } : {}), ...(junit ? { junit } : {}) };
 
 export default defineConfig(({ mode }) => ({
   test: {
-    include: [...(tiers[mode]?.include ?? ['{packages,services,scripts,tests,bench}/**/*.test.ts'])],
-    exclude: [...defaultExclude, ...(tiers[mode]?.exclude ?? [])],
+    include: mode === 'test' ? [...testFiles] : filesOfTiers(...mode.split(',')),
     // `npm test` must need only `npm install`, so its tests and their child processes find no program of the system.
     env: mode === 'quick' ? { PATH: join(import.meta.dirname, 'node_modules/.bin') } : {},
     testTimeout: 60_000,

@@ -7,10 +7,12 @@ import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import { interruptedStatus, runCommand } from '../tests/harness/command-line.ts';
 import { type Exploration, tooLargeFor, turnsOf } from './ci/exploration.ts';
-import { reportsFolder, type Stage } from './ci/gates.ts';
+import { gates, reportsFolder, type Stage } from './ci/gates.ts';
 import { type Plan, planOf, usage } from './ci/plan.ts';
 import { installMissing, root } from './ci/programs.ts';
+import { Results } from './ci/results.ts';
 import { type Outcome, runStage } from './ci/run-stage.ts';
+import { testFiles } from './test-tiers.ts';
 
 /** These limits keep the closing lines visible, however many tests fail. */
 const remarksMax = 40;
@@ -19,6 +21,7 @@ const remarkCharsMax = 300;
 const interruption = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => interruption.abort());
 
+const results = new Results(root);
 const outcomes: Outcome[] = [];
 const remarks: string[] = [];
 const lines: string[] = [];
@@ -27,20 +30,22 @@ await runCommand(async () => {
   const plan = planOf(process.argv.slice(2));
   if (plan.change !== undefined) console.log(plan.change);
   if (plan.action === 'help') console.log(usage);
-  else if (plan.action === 'list')
-    for (const { name, description, command } of plan.stages) console.log(`${name}: ${description}\n    ${command}`);
+  else if (plan.action === 'list') printList(plan);
   else {
     await (plan.exploration === undefined ? runAll(plan) : explore(plan.exploration));
-    printSummary();
+    printSummary(plan);
   }
   return interruption.signal.aborted ? interruptedStatus : hasFailed() ? 1 : 0;
 });
 
-async function runAll({ stages, change }: Plan): Promise<void> {
+async function runAll({ stages, change, resumes }: Plan): Promise<void> {
   installMissing(stages.flatMap(({ programs = [] }) => programs));
   const runInSequence = async (queue: Iterable<Stage>): Promise<void> => {
     for (const stage of queue) {
-      if (interruption.signal.aborted || (change !== undefined && hasFailed())) lines.push(`not run ${stage.name}`);
+      const earlier = resumes && results.passed(stage);
+      if (earlier) report(stage, earlier, earlier.minutes, ', in an earlier run');
+      else if (interruption.signal.aborted || (change !== undefined && hasFailed()))
+        lines.push(`not run ${stage.name}`);
       else await run(stage);
     }
   };
@@ -55,7 +60,12 @@ async function explore(exploration: Exploration): Promise<void> {
   const skipped = tooLargeFor(exploration, Math.min(totalmem(), process.constrainedMemory() || Infinity));
   for (const { name, memoryGb } of skipped) lines.push(`not run ${name}: it needs a machine with ${memoryGb} GB`);
   const searches = exploration.searches.filter((search) => !skipped.includes(search));
-  for (const turn of turnsOf({ ...exploration, searches }, () => process.uptime() / 60)) {
+  const turns = function* (): Generator<Stage> {
+    for (const { stage, failed } of results.turns)
+      if (failed > 0 && searches.some(({ name }) => name === stage.search)) yield stage;
+    yield* turnsOf({ ...exploration, searches }, () => process.uptime() / 60);
+  };
+  for (const turn of turns()) {
     installMissing(turn.programs ?? []);
     await run(turn);
     if (interruption.signal.aborted) return;
@@ -63,7 +73,21 @@ async function explore(exploration: Exploration): Promise<void> {
   }
 }
 
-function printSummary(): void {
+function printList(plan: Plan): void {
+  for (const { name, description, command, files = [] } of plan.stages)
+    console.log([`${name}: ${description}\n    ${command}`, ...files].join('\n        '));
+  const listed = plan.stages.flatMap(({ files = [] }) => files);
+  if (listed.length > 0) console.log(`These tiers have ${listed.length} of the ${testFiles.length} test files.`);
+  for (const line of missingFor(plan)) console.log(line);
+}
+
+function missingFor({ resumes, exploration }: Plan): string[] {
+  if (resumes === undefined && exploration === undefined) return [];
+  return [`A release of this commit still needs: ${results.missing(gates.release).join(', ') || 'nothing'}`];
+}
+
+function printSummary(plan: Plan): void {
+  lines.push(...missingFor(plan));
   for (const remark of remarks.slice(0, remarksMax)) console.log(remark.replaceAll('\n', ' ').slice(0, remarkCharsMax));
   if (remarks.length > remarksMax) console.log(`and ${remarks.length - remarksMax} more`);
   console.log(`\n${lines.join('\n')}\nTotal time: ${(process.uptime() / 60).toFixed(1)} min\n${totalsOf(outcomes)}`);
@@ -73,12 +97,16 @@ async function run(stage: Stage): Promise<void> {
   console.log(`\n=== ${stage.name}: ${stage.command}`);
   const start = performance.now();
   const outcome = await runStage(stage, join(root, reportsFolder), interruption.signal);
-  const minutes = ((performance.now() - start) / 60_000).toFixed(1);
+  const minutes = (performance.now() - start) / 60_000;
+  if (!interruption.signal.aborted) results.add(stage, outcome, minutes);
+  report(stage, outcome, minutes, stage.runs === 'background' ? ', in the background' : '');
+}
+
+function report(stage: Stage, outcome: Outcome, minutes: number, where: string): void {
   const [verdict, log] = outcome.failed === 0 ? ['ok', ''] : ['FAILED', ` (${reportsFolder}/${stage.name}.log)`];
-  const where = stage.runs === 'background' ? ', in the background' : '';
   outcomes.push(outcome);
   remarks.push(...outcome.remarks.map((remark) => `${stage.name}: ${remark}`));
-  lines.push(`${verdict.padEnd(7)} ${stage.name}: ${totalsOf([outcome])} in ${minutes} min${where}${log}`);
+  lines.push(`${verdict.padEnd(7)} ${stage.name}: ${totalsOf([outcome])} in ${minutes.toFixed(1)} min${where}${log}`);
 }
 
 function hasFailed(): boolean {

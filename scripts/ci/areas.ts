@@ -33,7 +33,7 @@ export const codeAreas: readonly Area[] = [
   {
     paths: [`${broker}/replication/**`],
     tests: ['simulation/replication/*', 'simulation/storage/{removal,repair}', 'processes/rolling-upgrade'],
-    stages: ['kept-seeds', 'exhaustive'],
+    stages: ['seeds', 'exhaustive'],
   },
   {
     paths: [`${broker}/replication/{removal/**,checked-clock.ts,core/cleanup-terms.ts}`],
@@ -47,7 +47,7 @@ export const codeAreas: readonly Area[] = [
       'compatibility/{data-format-1,formats/*}',
       'processes/{disks,lost-files,foreign-files}',
     ],
-    stages: ['kept-seeds', 'exhaustive', 'damage'],
+    stages: ['seeds', 'exhaustive', 'damage'],
   },
   {
     paths: [`${broker}/log/directories/space-*`, 'services/coordinator/src/disk-reserve.ts'],
@@ -56,7 +56,7 @@ export const codeAreas: readonly Area[] = [
   {
     paths: [`${broker}/{controller,metadata}/**`],
     tests: ['simulation/{controller,replication}/*', 'processes/rolling-upgrade'],
-    stages: ['kept-seeds', 'exhaustive'],
+    stages: ['seeds', 'exhaustive'],
   },
   {
     paths: ['packages/{raft,coordinator-client}/src/**', 'services/coordinator/src/**', `${broker}/restore/**`],
@@ -65,17 +65,17 @@ export const codeAreas: readonly Area[] = [
       'processes/{coordinator-*,rolling-upgrade}',
       'compatibility/formats/*',
     ],
-    stages: ['kept-seeds', 'damage'],
+    stages: ['seeds', 'damage'],
   },
   {
     paths: [`${broker}/{groups,state-topics}/**`, `${client}/consumer/**`],
     tests: ['simulation/groups/*', 'simulation/kafka-wire/{*groups,migration}', 'processes/group-tools'],
-    stages: ['kept-seeds'],
+    stages: ['seeds'],
   },
   {
     paths: [`${broker}/{transactions,state-topics,log/transactions,log/producers}/**`, `${client}/producer/**`],
     tests: ['simulation/**/*{transaction,marker,idempoten}*', 'simulation/transactions/*', 'processes/exactly-once'],
-    stages: ['kept-seeds'],
+    stages: ['seeds'],
   },
   {
     paths: [`${broker}/**/share*/**`, `${client}/worker/**`],
@@ -117,8 +117,8 @@ export const codeAreas: readonly Area[] = [
   },
   {
     paths: [`${connect}/**`, 'services/schema-registry/src/**'],
-    tests: ['connect/formats/*', 'compatibility/{programs,comparison/{connect,cluster}/*}'],
-    stages: ['oracles', 'docs'],
+    tests: ['connect/formats/*', '*/oracle/*', 'compatibility/{programs,comparison/{connect,cluster}/*}'],
+    stages: ['docs'],
   },
   { paths: [`${connect}/!(connectors|converters|data|transforms)/**`], tests: ['connect/{tasks,worker,verify}/*'] },
   { paths: [`${connect}/connectors/{sql,postgres}/**`], tests: ['connect/database/*'] },
@@ -140,7 +140,6 @@ export const codeAreas: readonly Area[] = [
   { paths: ['deploy/**', 'tests/deploy/**'], tests: ['deploy/**/*'], stages: ['deploy'] },
   { paths: ['.github/**'], stages: ['workflows'] },
   { paths: ['tests/simulation/**'], stages: ['seeds', 'exhaustive'] },
-  { paths: ['tests/simulation/{swarm/**,checkers/**,seeds.ts}'], stages: ['kept-seeds'] },
   { paths: ['tests/simulation/damage/**'], stages: ['damage'] },
   { paths: ['tests/chaos/**'], stages: ['chaos'] },
   { paths: ['tests/conformance/**'], stages: ['conformance'] },

@@ -1,30 +1,33 @@
+import { execSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { tiers } from '../test-tiers.ts';
+import { testFiles } from '../test-tiers.ts';
 import { unexpectedSkips } from './expected-skips.ts';
-import { searches } from './exploration.ts';
 import { gates } from './gates.ts';
 import { root } from './programs.ts';
 import { runStage } from './run-stage.ts';
 
-test('every tier runs whole in a gate or in the turns of a search', () => {
-  const commands = [...gates.release, ...searches].map(({ command }) =>
-    // The stage comparison runs what the stage compatibility excludes.
-    command.replace(/^(?:\w+=\S+ )*npm (?:run )?| -- --(?:shard \S+|exclude \S+comparison\S+)$/g, ''),
-  );
-  expect(commands).toEqual(expect.arrayContaining(Object.values(tiers).map(({ script }) => script)));
+test('the release gate has every test file once', () => {
+  expect(gates.release.flatMap(({ files = [] }) => files).sort()).toEqual(testFiles);
 });
 
-test('no gate decides by the clock how much it tests', () => {
-  expect(gates.release.filter(({ command }) => command.includes('--minutes'))).toEqual([]);
+test.each(['connect', 'slow-connect'])('vitest selects the files that the stage %s lists', (name) => {
+  const { command, files } = gates.release.find((stage) => stage.name === name) ?? expect.unreachable();
+  const listed = execSync(`${command.replace(' run ', ' list ')} --filesOnly`, { cwd: root, encoding: 'utf8' });
+  expect(listed.match(/\S+\.test\.ts/g)?.sort()).toEqual(files);
+});
+
+test('no gate takes its inputs from the clock or from the code', () => {
+  const stages = Object.values(gates).flat();
+  expect(stages.filter(({ command }) => /--minutes| code\b/.test(command))).toEqual([]);
 });
 
 test('the workflow of a pull request has a job for every stage of its gate', () => {
   const workflow = readFileSync(join(root, '.github/workflows/pull-request.yml'), 'utf8');
   const jobs = Array.from(workflow.matchAll(/^ +- ([\w-]+)$/gm), ([, name]) => name);
-  expect(jobs).toEqual(gates['pull-request'].map(({ name }) => name));
+  expect(jobs.sort()).toEqual(gates['pull-request'].map(({ name }) => name).sort());
 });
 
 const strict = { isStrict: true, isPrepared: true };
@@ -34,7 +37,6 @@ const junitOf = (file: string, name: string): string =>
   <testcase classname="${file}" name="${name}" time="0">\n<skipped/>\n</testcase>`;
 
 test.each([
-  ['oracles', 'tests/connect/oracle/values.test.ts', 'other databases &gt; &apos;MySQL&apos;', [0, 0]],
   ['connect', 'tests/connect/oracle/values.test.ts', 'other databases &gt; &apos;MySQL&apos;', [1, 0]],
   ['conformance', 'conformance', 'kafka-python', [1, 0]],
   ['kubernetes', 'kubernetes-install', 'the scenario', [1, 0]],

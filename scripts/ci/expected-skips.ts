@@ -11,9 +11,6 @@ const onEveryMachine: Skips = {
   'no native module has this framing':
     /fallback-codecs\.test\.ts > 'snappy in the xerial framing'.*each other's output$/,
   'root has every permission': / > a missing permission is not-permitted$/,
-  'the stage deselects them with -t, and the search connect runs them': /^oracles > \S+ > other databases > /,
-  'the stage deselects them with -t, and the search slow runs them':
-    /^aged > \S+\/(greedy-client|growth|full-disks)\S+ > (?!.*(producers, groups and|sixty job|restart on xfs))/,
   'PostgreSQL has this timeout from version 17': /migrations\.test\.ts > .*\b1[0-6]\b.*transaction_timeout$/,
   'PostgreSQL publishes these columns from version 18':
     /migrations\.test\.ts > .*\b1[0-7]\b.*can have generated columns/,
@@ -26,7 +23,7 @@ const onEveryMachine: Skips = {
 /** These tests need something that `.ci/run` cannot guarantee. The workflows provide all of it. */
 const unlessStrict: Skips = {
   'clients and servers come from Maven Central, PyPI, npm, the Go proxy or conda-forge':
-    /^(conformance|administration|oracles) > | > tests\/(package|connect|schema-registry|streams\/takeover)\b/,
+    /^(conformance|administration|failovers) > | > tests\/(package|connect|schema-registry|streams\/takeover)\b/,
   'earlier releases come from the history of the repository':
     / > tests\/(compatibility\/|processes\/(rolling-upgrade|shared-hosts|foreign-files))/,
   'faults need the permission to mount and to create namespaces':

@@ -17,9 +17,9 @@ function play(minutes: number, seed: number, only?: string) {
 }
 
 test.each([0.5, 5, 60, 600])('%d minutes are used up, at least half of them by the simulation', (minutes) => {
-  const last = play(minutes, 12_345).at(-1);
-  expect(last).toMatchObject({ search: 'seeds', elapsed: minutes });
-  expect(last?.took).toBeGreaterThanOrEqual(minutes / 2);
+  const turns = play(minutes, 12_345).filter(({ search }) => search === 'seeds');
+  expect(turns.at(-1)?.elapsed).toBe(minutes);
+  expect(turns.reduce((sum, { took }) => sum + took, 0)).toBeGreaterThanOrEqual(minutes / 2);
 });
 
 test('explorations of an hour with different seeds reach every shard of every search', () => {

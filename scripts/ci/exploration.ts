@@ -1,4 +1,4 @@
-/** The searches of `.ci/run explore`: every check that no gate runs whole. */
+/** The searches of `.ci/run explore`: new inputs, and the suites that no gate runs whole. */
 import { reportsFolder, type Stage } from './gates.ts';
 import { arm64, connectServers, deployChecks, deployHosts, faults, java, kubernetes } from './programs.ts';
 
@@ -75,18 +75,11 @@ export const searches: readonly Search[] = [
   },
   {
     name: 'slow',
-    description: 'All files of the slow tier',
+    description: 'The slow tier with new seeds',
     command: 'NARU_TEST_SEED={seed} npm run test:slow -- --shard {shard}',
     minutes: 10,
     shardsCount: 8,
     programs: ['chromium', 'nginx', 'kcat', ...arm64, ...connectServers, ...faults],
-  },
-  {
-    name: 'mutants',
-    description: 'Planted bugs, which the simulation must detect',
-    command: 'npm run sim:mutants -- --from {seed} --minutes 5 --shard {shard}',
-    minutes: 5,
-    shardsCount: 40,
   },
   {
     name: 'lives',
@@ -125,12 +118,6 @@ export const searches: readonly Search[] = [
     programs: ['pg_ctlcluster', 'mariadbd'],
   },
   {
-    name: 'exhaustive',
-    description: 'Every order of events for one partition',
-    command: 'npm run sim:exhaustive',
-    minutes: 3,
-  },
-  {
     name: 'streams',
     description: 'The tests of Streams with more seeds and interruptions',
     // A seed is one case, whereas a round is a whole table of cases.
@@ -166,8 +153,8 @@ export function tooLargeFor({ searches, runsEach }: Exploration, memoryBytes: nu
   return runsEach ? [] : searches.filter(({ memoryGb = 0 }) => memoryGb * 1e9 > memoryBytes);
 }
 
-/** Higher seeds select special runs of the simulation. */
-export const seedsMax = 1_000_000_000;
+/** Later rounds must stay below 1,000,000,000, because higher seeds select special runs of the simulation. */
+export const seedsMax = 900_000_000;
 /** A prime, so that consecutive rounds visit every shard. It also exceeds the number of seeds that a turn uses. */
 const seedsPerRound = 100_003;
 
@@ -176,7 +163,7 @@ export function turnOf({ shardsCount = 1, ...search }: Search, seed: number, min
     .replaceAll('{seed}', String(seed))
     .replace('{minutes}', minutes.toFixed(2))
     .replace('{shard}', `${1 + (seed % shardsCount)}/${shardsCount}`);
-  return { ...search, name: `${search.name}-${seed}`, command, minutesMax: 30 + 4 * minutes };
+  return { ...search, search: search.name, name: `${search.name}-${seed}`, command, minutesMax: 30 + 4 * minutes };
 }
 
 /**
@@ -194,5 +181,9 @@ export function* turnsOf(exploration: Exploration, elapsedMinutes: () => number)
   for (let round = 0; round === 0 || rotation.some(fits); round++)
     for (const search of rotation)
       if ((runsEach && round === 0) || fits(search)) yield turnOf(search, seed + round * seedsPerRound);
-  if (hasSimulation) yield turnOf(simulation, seed, Math.max(0.01, minutes - elapsedMinutes()));
+  // Short turns keep what was searched before an interruption or a failure.
+  for (let round = 0; hasSimulation && (round === 0 || elapsedMinutes() < minutes); round++) {
+    const turnMinutes = Math.min(simulation.minutes, Math.max(0.01, minutes - elapsedMinutes()));
+    yield turnOf(simulation, seed + round * seedsPerRound, turnMinutes);
+  }
 }

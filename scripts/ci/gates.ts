@@ -1,8 +1,9 @@
 /**
- * The stages of the gates. Every stage runs a fixed number of seeds, cases, suites or cells, so a busy machine takes
- * longer but tests the same. `scripts/test-tiers.ts` assigns the vitest files to their tiers.
+ * The stages of the gates. Every stage has fixed seeds, cases, suites or cells, so a busy machine takes longer but
+ * tests the same. `exploration.ts` has the searches with new inputs.
  */
-import { arm64, connectServers, deployChecks, faults, java, kubernetes } from './programs.ts';
+import { filesOfTiers, type Tier } from '../test-tiers.ts';
+import { arm64, deployChecks, faults, java, kubernetes, programsOfTests } from './programs.ts';
 
 export interface Stage {
   readonly name: string;
@@ -10,6 +11,10 @@ export interface Stage {
   readonly description: string;
   /** A shell command, which runs in the root of the repository. */
   readonly command: string;
+  /** The vitest files that the command runs. */
+  readonly files?: readonly string[];
+  /** The name of the search of which this stage is a turn. */
+  readonly search?: string;
   /** A stage that runs longer is considered hung. It is killed and fails. */
   readonly minutesMax: number;
   /** The programs that are installed for the stage. `expected-skips.ts` says when a test may be skipped. */
@@ -21,7 +26,7 @@ export interface Stage {
   readonly runs?: 'alone' | 'paired' | 'background';
 }
 
-/** The ignored folder for JUnit reports and for the logs of failed stages. */
+/** The ignored folder for results, JUnit reports and the logs of failed stages. */
 export const reportsFolder = '.ci/reports';
 
 /** A stage in the background may have to wait for all other stages, which its time limit must allow. */
@@ -33,31 +38,36 @@ function chaos(name: string, description: string, selection: string, minutesMax 
   return {
     name,
     description,
-    command: `npm run chaos -- ${selection} --out ${reportsFolder}/${name}`,
+    command: `npm run chaos -- ${selection} --seed 1 --out ${reportsFolder}/${name}`,
     minutesMax,
     programs: faults,
   };
 }
 
-const pullRequest: readonly Stage[] = [
+/** Runs the files of a tier, or those in one folder. */
+function tier(name: Tier, description: string, minutesMax: number, folder = ''): Stage {
+  const files = filesOfTiers(name).filter((file) => file.startsWith(folder));
+  // The searches try the other versions.
+  const versions = files.some((file) => file.startsWith('tests/connect/')) ? 'NARU_POSTGRES_VERSIONS=15 ' : '';
+  const command = `${versions}npx vitest run --mode ${name} ${folder}`.trim();
+  return { name, description, command, files, minutesMax, programs: programsOfTests(files) };
+}
+
+/** The slow tier has a stage for each folder, so that an interruption loses less. */
+const slowFolders = new Set(filesOfTiers('slow').flatMap((file) => /^(?:tests\/)?[^/]+\/?/.exec(file) ?? []));
+
+/** The stages of both gates. */
+const common: readonly Stage[] = [
   {
     name: 'static',
     description: 'Types, lint, formatting and generated files',
     command: 'npm run check',
     minutesMax: 5,
   },
-  { name: 'tests', description: 'The quick tier: unit and property tests', command: 'npm test', minutesMax: 12 },
+  { ...tier('quick', 'Unit and property tests', 12), name: 'tests', command: 'npm test', programs: [] },
+  { ...tier('simulation', 'Scenarios on simulated clusters', 20), programs: [] },
   {
-    name: 'simulation',
-    description: 'Scenarios on simulated clusters',
-    command: 'npm run test:simulation',
-    minutesMax: 20,
-  },
-  {
-    name: 'system',
-    description: 'The quick start, and the unit tests that need a program or a device',
-    command: 'npm run test:end-to-end -- manual/quick-start packages/ services/ scripts/',
-    minutesMax: 10,
+    ...tier('system', 'The quick start, and the unit tests that need a program or a device', 10),
     programs: ['openssl', ...faults],
   },
   {
@@ -68,46 +78,32 @@ const pullRequest: readonly Stage[] = [
     programs: ['kcat', ...java],
   },
   chaos('chaos', 'Real processes with a killed leader, a power failure and killed members of a group', '--short'),
+  { ...tier('compatibility', 'The interfaces, programs and data of every release', 15), runs: 'paired' },
   {
-    name: 'compatibility',
-    description: 'The interfaces, programs and data of every release',
-    command: "npm run test:compatibility -- --exclude 'tests/compatibility/comparison/*/*'",
-    minutesMax: 15,
+    ...tier('connect', 'Tasks, REST APIs, commands, and what connectors create in PostgreSQL', 12),
     programs: ['pg_ctlcluster'],
     runs: 'paired',
   },
-  {
-    name: 'connect',
-    description: 'Tasks, REST APIs, commands, and the tables and publications that connectors create in PostgreSQL',
-    // The shorter files among those that need no other program than PostgreSQL.
-    command:
-      'NARU_POSTGRES_VERSIONS=15 npm run test:connect -- sql-own-tables later-tables unselected-tables tasks/sink tasks/source tasks/user-code worker/rest worker/commands http/http registry/api registry/serdes registry/agreement verify/clusters',
-    minutesMax: 12,
-    programs: ['pg_ctlcluster'],
-    runs: 'paired',
-  },
+  inBackground('damage', 'Every pair of file type and damage', 'npm run sim:damage -- --covering --seed 1', 10),
+];
+
+const seeds = (count: number): Stage =>
+  inBackground('seeds', 'Random faults in the simulation', `npm run sim -- --seeds ${count} --from 1`, count);
+const service = (count: number): Stage =>
+  inBackground('service', 'One bad simulated host', `npm run sim:service -- --seeds ${count} --from 1`, count);
+
+const pullRequest: readonly Stage[] = [
+  ...common,
   {
     name: 'arm64',
     description: 'The SDK and the codecs on two emulated processors',
-    command: 'npm run test:slow -- package/arm64',
+    command: 'npm run test:slow -- tests/package/arm64.slow.test.ts',
     minutesMax: 10,
     programs: arm64,
     runs: 'paired',
   },
-  // From 20 seeds on, a sweep also applies statistical checks, which a sample this small could fail by chance.
-  inBackground('seeds', 'Random faults in the simulation', 'npm run sim -- --seeds 8 --from code', 5),
-  inBackground(
-    'service',
-    'Pauses and latencies while one simulated host is bad',
-    'npm run sim:service -- --seeds 4 --from code',
-    5,
-  ),
-  inBackground(
-    'damage',
-    'Damaged files: past failures, and every pair of file type and damage',
-    'npm run sim:damage -- --covering --seed code',
-    10,
-  ),
+  seeds(8),
+  service(4),
 ];
 
 /** These stages run for a release, and for a change of their areas. */
@@ -119,28 +115,8 @@ const ofAreas: readonly Stage[] = [
     minutesMax: 2,
     programs: ['actionlint'],
   },
-  {
-    name: 'end-to-end',
-    description: 'Commands on real processes, the samples in the manual, and the console in Chromium',
-    command: 'npm run test:end-to-end',
-    minutesMax: 20,
-    programs: ['chromium', 'openssl', 'kubectl', ...faults],
-  },
-  {
-    name: 'oracles',
-    description: "Generated values and histories, which PostgreSQL and Java's libraries judge",
-    command:
-      "NARU_POSTGRES_VERSIONS=15 npm run test:connect -- oracle/values oracle/histories oracle/java -t '^(?!.*other databases)'",
-    minutesMax: 10,
-    programs: ['pg_ctlcluster', ...java],
-  },
-  {
-    name: 'comparison',
-    description: 'Generated inputs, compared with earlier releases',
-    command: 'npx vitest run tests/compatibility/comparison',
-    minutesMax: 45,
-    programs: ['pg_ctlcluster'],
-  },
+  tier('end-to-end', 'Commands on real processes, the samples in the manual, and the console in Chromium', 30),
+  tier('comparison', 'Generated inputs, compared with earlier releases', 45),
   {
     name: 'deploy',
     description: 'The deployment tests that need no hosts',
@@ -150,45 +126,17 @@ const ofAreas: readonly Stage[] = [
     runs: 'paired',
   },
   inBackground('docs', 'Every public name has documentation', 'npm run docs -- --emit none', 5),
-  inBackground('kept-seeds', 'The seeds that have found a fault', 'npm run sim -- --kept', 15),
+  inBackground('exhaustive', 'Every order of events for one partition', 'npm run sim:exhaustive', 30),
 ];
 
 const release: readonly Stage[] = [
-  ...pullRequest,
+  ...common,
   ...ofAreas,
-  {
-    name: 'slow',
-    description: 'Packages, the rolling upgrade, suddenly full disks, backup, tiering and the lives of databases',
-    command:
-      'npm run test:slow -- tests/package/ rolling-upgrade frozen-node refused-appends backup tier restore/move connect/lives/',
-    minutesMax: 45,
-    programs: ['chromium', 'kcat', ...arm64, ...connectServers, ...faults],
-  },
-  {
-    name: 'applications',
-    description: 'Streams with several instances, scheduled records, and SQL connectors during migrations',
-    command:
-      'NARU_POSTGRES_VERSIONS=15 npm run test:slow -- several-instances changing-input properties/distributed schedul capture-locks sql-gaps',
-    minutesMax: 25,
-    programs: ['chromium', 'kcat', 'pg_ctlcluster'],
-  },
-  {
-    name: 'hosted-databases',
-    description: 'SQL connectors behind a pooler, and the rows that a repair deletes',
-    command: 'npm run test:connect -- pooler sql-deletions',
-    minutesMax: 10,
-    programs: connectServers,
-    runs: 'paired',
-  },
-  {
-    name: 'aged',
-    description: 'A tenth of the aged cluster, clients that fill the heap, and restarts on a full XFS disk',
-    command:
-      'npm run test:slow -- tests/aged/ full-disks -t ' +
-      "'an aged cluster|producers, groups and|sixty job|of offsets in small|restart on xfs'",
-    minutesMax: 20,
-    programs: faults,
-  },
+  tier('connectors', 'Connectors against their servers, and the registry with third-party clients', 90),
+  ...Array.from(slowFolders, (folder) => ({
+    ...tier('slow', `The slowest files of ${folder}`, 90, folder),
+    name: `slow-${folder.replace(/^tests\/|\/$/g, '')}`,
+  })),
   {
     name: 'administration',
     description: 'Generated requests and batches, and the batches of two Go libraries, compared with Kafka',
@@ -224,16 +172,16 @@ const release: readonly Stage[] = [
     programs: [...deployChecks, 'ssh'],
     runs: 'paired',
   },
-  inBackground(
-    'more-service',
-    'Every fault of one simulated host',
-    'npm run sim:service -- --seeds 57 --from code',
-    30,
-  ),
-  inBackground('more-seeds', 'Further random faults in the simulation', 'npm run sim -- --seeds 400 --from code', 120),
+  ...[1, 2, 3, 4].map((shard) => ({
+    name: `mutants-${shard}`,
+    description: 'Planted bugs, which the tests must detect',
+    command: `npm run sim:mutants -- --shard ${shard}/4`,
+    minutesMax: 60,
+  })),
+  seeds(60),
+  service(57),
 ];
 
-/** On two cores, the first gate may take 15 minutes and the second 90. What does not fit moves to the next level. */
 export const gates: Readonly<Record<'pull-request' | 'release', readonly Stage[]>> = {
   'pull-request': pullRequest,
   release,
@@ -243,7 +191,6 @@ export const gates: Readonly<Record<'pull-request' | 'release', readonly Stage[]
 export const selectableStages: readonly Stage[] = [
   ...pullRequest,
   ...ofAreas,
-  inBackground('exhaustive', 'Every order of events for one partition', 'npm run sim:exhaustive', 30),
   inBackground('backup-seeds', 'Simulated faults with a backup', 'npm run sim -- --from 3000000001 --seeds 16', 10),
   inBackground('queue-seeds', 'Simulated faults with a share group', 'npm run sim -- --from 2000000001 --seeds 16', 10),
   chaos('backup-chaos', 'A backup during power failures', '--once --cell backup/power-loss'),

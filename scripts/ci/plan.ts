@@ -8,10 +8,13 @@ import {
 } from '../../tests/harness/command-line.ts';
 import { type Exploration, searches, seedsMax, turnOf } from './exploration.ts';
 import { gates, type Stage } from './gates.ts';
-import { changedSince, isUnknown, stagesFor } from './selection.ts';
+import { changedSince } from './git.ts';
+import { root } from './programs.ts';
+import { isUnknown, stagesFor } from './selection.ts';
 
-export const usage = `.ci/run [pull-request | release | --since COMMIT] [--list] [STAGE...]
+export const usage = `.ci/run [pull-request | release [--again] | --since COMMIT] [--list] [STAGE...]
 .ci/run explore [--minutes 60] [--seed N] [--list] [SEARCH...]
+   --again          also run the stages of a release that have already passed on this commit
    --since COMMIT   check the files that differ from this commit, and stop after the first stage that fails
    --minutes 60     explore for about this time, or until a search fails
    --seed N         selects the inputs and the order of the searches; by default, a new one
@@ -23,6 +26,8 @@ export interface Plan {
   /** For an exploration, one turn of each search. */
   readonly stages: readonly Stage[];
   readonly exploration?: Exploration;
+  /** Defined for the release gate: whether the stages that have passed on this commit are left out. */
+  readonly resumes?: boolean;
   /** Defined if the stages were selected by a change. */
   readonly change?: string;
 }
@@ -30,7 +35,7 @@ export interface Plan {
 /** Interprets the arguments of `.ci/run`. Throws a UsageError if they are invalid. */
 export function planOf(argv: readonly string[]): Plan {
   const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
-  const options = { since: text, minutes: text, seed: text, list: flag, help: flag };
+  const options = { since: text, minutes: text, seed: text, again: flag, list: flag, help: flag };
   const { values, positionals } = parseCommand(argv, options);
   const action = values.help ? 'help' : values.list ? 'list' : 'run';
   const [first, ...rest] = positionals;
@@ -42,9 +47,10 @@ export function planOf(argv: readonly string[]): Plan {
     return { action, exploration, stages: exploration.searches.map((search) => turnOf(search, exploration.seed)) };
   }
   refuseTogether(values, ['minutes', 'seed'], "only for '.ci/run explore', because a gate always runs whole");
+  if (gate === gates.release) return { action, stages: named(gate, rest), resumes: !values.again };
   if (gate !== undefined) return { action, stages: named(gate, rest) };
   if (values.since === undefined) return { action, stages: named(gates['pull-request'], positionals) };
-  const changed = changedSince(values.since);
+  const changed = changedSince(values.since, root);
   return { action, stages: named(stagesFor(changed), positionals), change: describe(changed) };
 }
 
@@ -54,12 +60,14 @@ function explorationOf(names: readonly string[], values: { seed?: string; minute
   return { searches: named(searches, names), seed, minutes, runsEach: names.length > 0 };
 }
 
-/** Without names, all are selected. */
+/** Without names, all are selected. `slow` selects every stage whose name begins with `slow-`. */
 function named<Item extends { readonly name: string }>(all: readonly Item[], names: readonly string[]): Item[] {
   const known = all.map(({ name }) => name);
-  const unknown = names.find((name) => !known.includes(name));
+  const selects = (name: string, other: string): boolean =>
+    known.includes(name) ? other === name : other.startsWith(`${name}-`);
+  const unknown = names.find((name) => !known.some((other) => selects(name, other)));
   if (unknown !== undefined) throw new UsageError(`there is no stage '${unknown}', only ${known.join(', ')}`);
-  return all.filter(({ name }) => names.length === 0 || names.includes(name));
+  return all.filter((item) => names.length === 0 || names.some((name) => selects(name, item.name)));
 }
 
 function describe(changed: readonly string[]): string {

@@ -96,9 +96,9 @@ export function programsOfTests(files: readonly string[]): string[] {
     [/^tests\/console\//, ['chromium', 'nginx']],
     [/^tests\/(connect|schema-registry)\//, connectServers],
     [/^tests\/compatibility\//, ['pg_ctlcluster']],
-    [/^tests\/(processes|chaos|deploy)\/|\.system\./, ['openssl', 'kubectl', ...faults]],
+    [/^tests\/(processes|chaos|deploy|aged|manual)\/|\.system\./, ['openssl', 'kubectl', 'kcat', ...faults]],
     [/^tests\/package\//, arm64],
-    [/^tests\/streams\//, java],
+    [/^tests\/(streams|chaos)\//, java],
   ];
   return needs.flatMap(([pattern, programs]) => (files.some((file) => pattern.test(file)) ? programs : []));
 }

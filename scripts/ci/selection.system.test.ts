@@ -1,14 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, matchesGlob } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { matchesGlob } from 'node:path';
+import { expect, test } from 'vitest';
 import { repositoryFiles } from '../repository-files.ts';
 import { codeAreas, pageAreas } from './areas.ts';
 import { selectableStages } from './gates.ts';
 import { planOf } from './plan.ts';
 import { root } from './programs.ts';
-import { changedSince, isPage, stagesFor } from './selection.ts';
+import { isPage, stagesFor } from './selection.ts';
 
 const files = repositoryFiles(root);
 const leaderState = 'services/broker/src/replication/core/leader-state.ts';
@@ -29,7 +27,7 @@ test('every glob and stage of an area exists, so that a renamed file is not left
 
 test('a change of replication runs its strongest checks, and none of the console or Connect', () => {
   const commands = commandsFor(leaderState);
-  expect(Object.keys(commands)).toEqual(['static', 'selected-tests', 'kept-seeds', 'exhaustive', 'mutants']);
+  expect(Object.keys(commands)).toEqual(['static', 'selected-tests', 'seeds', 'exhaustive', 'mutants']);
   expect(commands['selected-tests']).toMatch(/partition-state-machine\.test.*rolling-upgrade.*replication-sweep/);
   expect(commands['selected-tests']).not.toMatch(/tests\/(console|connect)/);
   expect(commands.mutants).toContain('high-watermark-over-the-isr-alone');
@@ -64,17 +62,6 @@ test('the fuzzer accepts the command that a change selects', () => {
   expect(
     execFileSync('sh', ['-c', `NARU_TEST_REPORT= NARU_TEST_JUNIT= ${fuzz}`], { cwd: root, encoding: 'utf8' }),
   ).toMatch(/^varints +5000 inputs/m);
-});
-
-test('committed, moved, edited and untracked files count as changed', () => {
-  const cwd = mkdtempSync(join(tmpdir(), 'naru-since-'));
-  onTestFinished(() => rmSync(cwd, { recursive: true }));
-  const settings = ['user.name=test', 'user.email=test@example.com', 'commit.gpgsign=false'].flatMap((s) => ['-c', s]);
-  const git = (line: string) => execFileSync('git', [...settings, ...line.split(' ')], { cwd, stdio: 'ignore' });
-  for (const name of ['same', 'edited', 'old']) writeFileSync(join(cwd, name), name);
-  for (const line of ['init', 'add .', 'commit -m 1', 'mv old moved', 'commit -m 2']) git(line);
-  for (const name of ['edited', 'new 파일']) writeFileSync(join(cwd, name), '');
-  expect(changedSince('HEAD~', cwd).sort()).toEqual(['edited', 'moved', 'new 파일', 'old']);
 });
 
 test.each([

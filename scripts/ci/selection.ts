@@ -1,27 +1,11 @@
-import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { basename, dirname, join, matchesGlob } from 'node:path';
-import { UsageError } from '../../tests/harness/command-line.ts';
 import { mutants } from '../../tests/simulation/mutants/mutants.ts';
 import { repositoryFiles } from '../repository-files.ts';
-import { tiers, tiersOf } from '../test-tiers.ts';
 import { type Area, codeAreas, pageAreas } from './areas.ts';
-import { filesOf } from './code-hash.ts';
 import { type Stage, selectableStages } from './gates.ts';
+import { filesOf } from './imports.ts';
 import { programsOfTests, root } from './programs.ts';
-
-/** The files that differ from a commit, including uncommitted and untracked files, and both names of a moved file. */
-export function changedSince(commit: string, cwd = root): string[] {
-  const git = (...argv: string[]): string[] => {
-    const { status, stdout, stderr, error } = spawnSync('git', argv, { cwd, encoding: 'utf8' });
-    if (status === 0) return stdout.split('\0').filter(Boolean);
-    throw new UsageError(`--since needs a commit of this clone, not '${commit}': ${error?.message ?? stderr.trim()}`);
-  };
-  return [
-    ...git('diff', '-z', '--name-only', '--no-renames', '--end-of-options', commit, '--'),
-    ...git('ls-files', '-z', '--others', '--exclude-standard'),
-  ];
-}
 
 export function isPage(path: string): boolean {
   return path.startsWith('docs/') || path.endsWith('.md');
@@ -47,7 +31,7 @@ export function stagesFor(changed: readonly string[], files: readonly string[] =
   const isEverything = changed.some(isUnknown);
   const named = selectableStages.filter(({ name }) => isEverything || names.has(name));
   const tests = testsFor(changed, files.filter(isTest)).filter(
-    (test) => !named.some(({ command }) => command === commandOfTier(test)),
+    (test) => !named.some((stage) => stage.files?.includes(test)),
   );
   const mutantNames = mutantsFor(changed, files);
   const targets = fuzzTargetsFor(changed, files);
@@ -68,11 +52,6 @@ function stageOf(name: string, command: string, operands: readonly string[], sep
   if (operands.length === 0) return [];
   const description = 'The checks that cover the changed files';
   return [{ name, description, command: `${command} ${quoted.join(separator)}`, minutesMax: 120 }];
-}
-
-function commandOfTier(test: string): string {
-  const script = tiers[tiersOf(test)[0] ?? '']?.script;
-  return script === 'test' ? 'npm test' : `npm run ${script}`;
 }
 
 function testsFor(changed: readonly string[], tests: readonly string[]): string[] {

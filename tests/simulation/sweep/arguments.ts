@@ -5,7 +5,7 @@ import { limitMsOf } from './task-queue.ts';
 export const usage = `npm run sim -- --seeds 1000 [--from 1|code] [--minutes 10] [--workers 2]   play many seeds
 npm run sim -- --seed 7 [--trace | --minimise] [--mutant NAME]             play one seed and print its result
    --seeds 1000       number of seeds; default 100, unlimited with --minutes
-   --from 1|code      first seed, default 1; code: derived from the code without its comments, so that each change of
+   --from 1|code      first seed, default 1; code: derived from the code, so that each change of
                       the code plays other seeds, and a failure can be repeated
                       Seeds above 2000000000 have a share group, above 3000000000 a backup, above 4000000000 scheduled
                       records, and above 5000000000 slow hosts. A sweep of lower seeds adds some of each

@@ -1,4 +1,6 @@
-import { codeHash } from '../../../scripts/ci/code-hash.ts';
+import { hash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { filesOf } from '../../../scripts/ci/imports.ts';
 import { backupSeedsBase } from '../backup/parameters.ts';
 import { queueSeedsBase } from '../queues/parameters.ts';
 import { seedsThatFailed, seedsWithTransactionsThatFailed } from '../seeds.ts';
@@ -7,8 +9,8 @@ import type { SeedTask } from './workers.ts';
 
 /** A seed between a million and a thousand million, so that each change of the code is tested with other seeds. */
 export function seedOfCode(): number {
-  const hash = codeHash(['tests/simulation/sweep/worker.ts']);
-  return 1_000_000 + (Number.parseInt(hash.slice(0, 8), 16) % 999_000_000);
+  const code = Buffer.concat(filesOf(['tests/simulation/sweep/worker.ts']).map((file) => readFileSync(file)));
+  return 1_000_000 + (hash('sha256', code, 'buffer').readUInt32BE() % 999_000_000);
 }
 
 /**
