@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { cells } from './chaos/cells.ts';
 import { invariants } from './invariants.ts';
 import { mutants } from './simulation/mutants/mutants.ts';
-import { addedKinds, backupKinds, faultKinds, lateKinds } from './simulation/swarm/schedule.ts';
+import { backupKinds, faultKinds } from './simulation/swarm/schedule.ts';
 
 const root = join(import.meta.dirname, '..');
 const files = ['packages', 'services', 'tests'].flatMap((folder) =>
@@ -12,13 +12,7 @@ const files = ['packages', 'services', 'tests'].flatMap((folder) =>
     .filter((entry) => entry.isFile() && !entry.parentPath.includes('node_modules'))
     .map((entry) => join(entry.parentPath, entry.name)),
 );
-const faults: readonly string[] = [
-  ...cells.map((cell) => cell.fault.name),
-  ...faultKinds,
-  ...addedKinds,
-  ...lateKinds,
-  ...backupKinds,
-];
+const faults: readonly string[] = [...cells.map((cell) => cell.fault.name), ...faultKinds, ...backupKinds];
 
 interface Row {
   readonly row: number;

@@ -121,10 +121,7 @@ export interface Parameters {
   readonly lastingFault: LastingKind | undefined;
 }
 
-/**
- * Which runs have transactions. With `some`, 10 of 64 do, and the others have a heavier load of plain records. Kept
- * seeds and the known seeds of mutants are runs of `some`.
- */
+/** Which runs have transactions. With `some`, a sixth do, and the others have a heavier load of plain records. */
 export type RunsWithTransactions = 'all' | 'some';
 
 /** Seeds above this number have scheduled records. */
@@ -138,7 +135,7 @@ export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'
   if (seed > reminderSeedsBase) return drawClusterWithReminders(seed);
   if (seed > backupSeedsBase) return drawClusterWithBackup(seed);
   const cluster = seed > queueSeedsBase ? withQueue(drawCluster(seed, 'some')) : drawCluster(seed, runs);
-  return runs === 'all' && layoutSeeds.has(seed % 32) ? withLayout(cluster) : cluster;
+  return runs === 'all' && seed % 3 === 0 ? withLayout(cluster) : cluster;
 }
 
 /**
@@ -148,7 +145,7 @@ export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'
 function drawClusterWithBackup(seed: number): Parameters {
   const random = new SeededRandom(`backup ${seed}`);
   const usual = seed % 3 === 0 ? withQueue(drawCluster(seed, 'some')) : drawCluster(seed, 'all');
-  const cluster = layoutSeeds.has(seed % 32) ? withLayout(usual) : usual;
+  const cluster = random.chance(1 / 3) ? withLayout(usual) : usual;
   const faultsMs = Math.min(cluster.faultsMs, 9_000);
   const keptShare = pick([0.2, 0.5, 1], random);
   const kept = cluster.faults
@@ -156,7 +153,7 @@ function drawClusterWithBackup(seed: number): Parameters {
     .map((fault, id) => ({ ...fault, id }));
   return {
     ...cluster,
-    backup: drawBackup(random.fork('settings')),
+    backup: drawBackup(random),
     coordinators: 3,
     producers: cluster.producers.slice(0, 2),
     transactions: cluster.transactions && { ...cluster.transactions, pauseMs: 150 },
@@ -258,7 +255,7 @@ function withQueue(cluster: Parameters): Parameters {
   };
 }
 
-/** The order and number of the draws must not change, because the random sequence of a seed determines its run. */
+/** Any eight consecutive seeds include one with ambushes, one with ACLs and one with operations. */
 function drawCluster(seed: number, runs: RunsWithTransactions): Parameters {
   const random = new SeededRandom(`parameters ${seed}`);
   const brokers = random.chance(0.6) ? 3 : between(4, 6, random);
@@ -267,14 +264,11 @@ function drawCluster(seed: number, runs: RunsWithTransactions): Parameters {
   const sessionTimeoutMs = between(1_000, 4_000, random);
   const faultsMs = between(12_000, 26_000, random);
   const producers = drawProducers(random);
-  const group = random.chance(0.6) ? drawGroup(random.fork('group')) : undefined;
-  const weather = isOfAmbushes(seed)
-    ? drawAmbushes(random.fork('ambushes'), topics)
-    : drawWeather(random.fork('weather'));
+  const group = random.chance(0.6) ? drawGroup(random) : undefined;
+  const weather = seed % 8 === 0 ? drawAmbushes(random, topics) : drawWeather(random);
   const { electionTimeoutMs, ...delays } = drawDelays(random, weather);
-  const later = random.fork('transactions');
-  const transactions = runs === 'all' || transactionSeeds.has(seed % 64) ? drawTransactions(later) : undefined;
-  const hasOperations = operationSeeds.has(seed % 64);
+  const transactions = runs === 'all' || random.chance(1 / 6) ? drawTransactions(random) : undefined;
+  const hasOperations = seed % 8 === 6;
   return {
     seed,
     coordinators,
@@ -284,26 +278,26 @@ function drawCluster(seed: number, runs: RunsWithTransactions): Parameters {
     consumers: group === undefined ? between(1, 2, random) : 1,
     group,
     hasTable: random.chance(0.4),
-    descriptorsMax: random.fork('descriptors').chance(0.2) ? 16 : undefined,
+    descriptorsMax: random.chance(0.2) ? 16 : undefined,
     hasOperations,
-    hasAccess: accessSeeds.has(seed % 32),
+    hasAccess: seed % 8 === 7,
     transactions,
     brokerSettings: {
       'session.timeout.ms': sessionTimeoutMs,
-      'replica.handover.timeout.ms': between(1_000, 5_000, random.fork('handover')),
+      'replica.handover.timeout.ms': between(1_000, 5_000, random),
       ...drawBrokerSettings(random),
-      'log.journal.bytes': pick(journalSizes, new SeededRandom(`journal ${seed}`)),
-      ...(group === undefined || group.protocol === 'classic' ? {} : serverAssigned(random.fork('server-assigned'))),
-      ...ambushSettings(weather, random.fork('ambush')),
-      ...(transactions === undefined ? {} : transactionSettings(later)),
-      ...(runs === 'all' && scrubbingSeeds.has(seed % 16) ? scrubbingSettings(random.fork('scrubbing')) : {}),
+      'log.journal.bytes': pick(journalSizes, random),
+      ...(group === undefined || group.protocol === 'classic' ? {} : serverAssigned(random)),
+      ...ambushSettings(weather, random),
+      ...(transactions === undefined ? {} : transactionSettings(random)),
+      ...(random.chance(0.5) ? scrubbingSettings(random) : {}),
     },
     coordinatorSettings: drawCoordinatorSettings(random, electionTimeoutMs),
     ...delays,
-    wallDriftMax: random.fork('wall drift').chance(0.5) ? 500 : 0,
+    wallDriftMax: random.chance(0.5) ? 500 : 0,
     weather,
     faultsMs,
-    faults: drawSchedule(random.fork('faults'), {
+    faults: drawSchedule(random, {
       durationMs: faultsMs,
       sessionTimeoutMs,
       mayLosePower: topics.every((topic) => topic.flushBeforeAck),
@@ -312,27 +306,12 @@ function drawCluster(seed: number, runs: RunsWithTransactions): Parameters {
       hasGroup: group !== undefined,
       weather,
     }),
-    lastingFault: drawLastingFault(random.fork('lasting fault'), delays.coordinatorSyncDelay),
+    lastingFault: drawLastingFault(random, delays.coordinatorSyncDelay),
   };
 }
 
 /** No journal, a journal that is often full, and journals that are reused at different rates. */
 const journalSizes = [0, 16_384, 65_536, 262_144, 262_144, 1_048_576, 1_048_576, 4_194_304];
-
-/** None of these seeds has a known result. All other seeds must keep their existing runs. */
-const accessSeeds: ReadonlySet<number> = new Set([15, 20, 23, 28, 29]);
-
-/** Chosen in the same way as the seeds above. None of them has an ambush. */
-const transactionSeeds: ReadonlySet<number> = new Set([6, 10, 14, 18, 35, 43, 45, 51, 53, 54]);
-
-/** Chosen in the same way. */
-const operationSeeds: ReadonlySet<number> = new Set([16, 31, 38, 42, 44, 45, 46, 58]);
-
-/** Chosen in the same way, among the runs of `all`. */
-const scrubbingSeeds: ReadonlySet<number> = new Set([5, 6, 8, 9, 11, 12, 13, 15]);
-
-/** Chosen in the same way, among the runs of `all`. */
-const layoutSeeds: ReadonlySet<number> = new Set([5, 6, 9, 11, 12, 13, 20, 22, 24, 27, 29]);
 
 /** Without the scrubber, a follower rarely finds damage while it is in the ISR, because it does not read its log. */
 function scrubbingSettings(random: SeededRandom): Readonly<Record<string, number>> {
@@ -467,11 +446,6 @@ function drawWeather(random: SeededRandom): Weather {
   return draw < 0.85 ? 'slow-quorum' : 'damage';
 }
 
-/** Two seeds of 16. These weathers were added later, and the other seeds had to remain the same runs. */
-function isOfAmbushes(seed: number): boolean {
-  return seed % 16 === 8 || seed % 16 === 9;
-}
-
 /** `alone` damages logs. They must be synced and have another replica. */
 function drawAmbushes(random: SeededRandom, topics: readonly TopicParameters[]): Weather {
   const mayDamage = topics.some((topic) => topic.minInSync >= 2 && topic.replicas >= 3 && topic.flushBeforeAck);
@@ -487,11 +461,8 @@ function ambushSettings(weather: Weather, random: SeededRandom): Readonly<Record
 
 function drawGroup(random: SeededRandom): GroupParameters {
   const members = Array.from({ length: between(2, 3, random) });
-  // Protocols were added later. With a random sequence of their own, seeds with the classic protocol remain the same
-  // runs.
-  const later = random.fork('protocol');
   return {
-    protocol: pick(groupProtocols, later),
+    protocol: pick(groupProtocols, random),
     styles: members.map(() => pick(memberStyles, random)),
     statics: members.map(() => random.chance(0.25)),
     workMs: between(1, 30, random),
@@ -501,7 +472,7 @@ function drawGroup(random: SeededRandom): GroupParameters {
         'session.timeout.ms': between(1_500, 5_000, random),
         'heartbeat.interval.ms': between(200, 500, random),
       },
-      consumer: { 'group.protocol': 'consumer', 'group.remote.assignor': pick(['', 'uniform', 'range'], later) },
+      consumer: { 'group.protocol': 'consumer', 'group.remote.assignor': pick(['', 'uniform', 'range'], random) },
     },
     settings: { 'max.poll.interval.ms': between(5_000, 15_000, random), 'max.poll.records': between(50, 500, random) },
   };

@@ -38,7 +38,12 @@ export const faultKinds = [
   'disk-full',
   'bit-flip',
   'truncate-file',
+  'failing-read',
+  'damage-small-file',
+  'damage-broker',
+  'damage-coordinator',
   'clock-jump',
+  'maintenance',
   'controlled-shutdown',
   'coordinator-shutdown',
   'coordinator-transfer',
@@ -46,26 +51,12 @@ export const faultKinds = [
   'add-partition',
   'move-partition',
   'elect-preferred',
+  'alter-config',
   'crash-member',
   'pause-member',
   'member-leaves',
   'crash-group-coordinator',
 ] as const;
-
-/**
- * These kinds were added later, and existing seeds had to remain the same runs. A random sequence of their own adds a
- * few of them to every second run, but not to runs with ambushes.
- */
-export const addedKinds = ['failing-read', 'damage-coordinator', 'alter-config'] as const;
-
-/** Added still later, in the same way, with another random sequence. */
-export const lateKinds = ['damage-small-file'] as const;
-
-/** Added last, in the same way. */
-export const latestKinds = ['maintenance'] as const;
-
-/** The faults of `npm run sim:damage` on a broker. They have a random sequence of their own, too. */
-export const fileKinds = ['damage-broker'] as const;
 
 /** Changes of the cluster's nodes and data directories (`operations.ts`). A run has either all of them or none. */
 export const operationKinds = [
@@ -134,10 +125,6 @@ export const ambushKinds = [
 export type AmbushKind = (typeof ambushKinds)[number];
 export type FaultKind =
   | (typeof faultKinds)[number]
-  | (typeof addedKinds)[number]
-  | (typeof lateKinds)[number]
-  | (typeof latestKinds)[number]
-  | (typeof fileKinds)[number]
   | OperationKind
   | QueueKind
   | ReminderKind
@@ -219,13 +206,20 @@ const needGroup: ReadonlySet<FaultKind> = new Set([
 ]);
 /** Faults of the `churn` topic. */
 export const needChurn: ReadonlySet<FaultKind> = new Set(['recreate-topic', 'add-partition', 'outlive-topic']);
-/** Rare, because they stop the whole cluster or delete its data. */
-const rare: ReadonlySet<FaultKind> = new Set([
-  'power-loss-of-all',
-  'crash-all-brokers',
-  'recreate-topic',
-  'add-partition',
-]);
+/** The other kinds have the weight 1. */
+const unusualWeights: Readonly<Partial<Record<FaultKind, number>>> = {
+  // These stop the whole cluster or delete its data.
+  'power-loss-of-all': 0.15,
+  'crash-all-brokers': 0.15,
+  'recreate-topic': 0.15,
+  'add-partition': 0.15,
+  'failing-read': 0.6,
+  'damage-coordinator': 0.6,
+  'alter-config': 0.6,
+  'damage-small-file': 1.8,
+  'damage-broker': 1.8,
+  maintenance: 1.8,
+};
 
 /** Swarm testing: each run draws some of the kinds, with its own weights, either evenly spaced or in bursts. */
 export function drawSchedule(random: SeededRandom, limits: Limits): readonly Fault[] {
@@ -237,11 +231,11 @@ export function drawSchedule(random: SeededRandom, limits: Limits): readonly Fau
     if (needGroup.has(kind) && !limits.hasGroup) continue;
     const isFavourite = favourites[limits.weather]?.has(kind) ?? false;
     if (draw < 0.45 && !isFavourite) continue;
-    const weight = rare.has(kind) ? 0.15 : needGroup.has(kind) ? 2 : isFavourite ? favouriteWeight : 1;
+    const weight = unusualWeights[kind] ?? (needGroup.has(kind) ? 2 : isFavourite ? favouriteWeight : 1);
     weights.set(kind, weight * draw);
   }
   for (const kind of ambushesOf[limits.weather] ?? []) weights.set(kind, ambushShare * totalOf(weights));
-  const count = 20 + random.nextInt(25);
+  const count = 24 + random.nextInt(26);
   // Mostly shorter than the time to detect a fault, sometimes longer.
   const meanMs = limits.sessionTimeoutMs * (0.1 + 0.5 * random.nextFloat());
   const bunched = random.chance(0.3);
@@ -254,20 +248,8 @@ export function drawSchedule(random: SeededRandom, limits: Limits): readonly Fau
       durationMs: Math.ceil(random.delayMs({ minMs: 5, meanMs })),
     };
   });
-  const added = drawAdded(random.fork('added'), { kinds: addedKinds, firstId: faults.length, limits, meanMs });
-  const firstId = faults.length + added.length;
-  const late = drawAdded(random.fork('late'), { kinds: lateKinds, firstId, limits, meanMs });
-  const latestId = firstId + late.length;
-  const latest = drawAdded(random.fork('latest'), { kinds: latestKinds, firstId: latestId, limits, meanMs });
-  const files = drawAdded(random.fork('files'), {
-    kinds: fileKinds,
-    firstId: latestId + latest.length,
-    limits,
-    meanMs,
-  });
-  const all = [...faults, ...added, ...late, ...latest, ...files];
-  if (limits.hasOperations) all.push(...drawOperations(random.fork('operations'), all.length, limits));
-  return all.sort((a, b) => a.atMs - b.atMs || a.id - b.id);
+  if (limits.hasOperations) faults.push(...drawOperations(random, faults.length, limits));
+  return faults.sort((a, b) => a.atMs - b.atMs || a.id - b.id);
 }
 
 /** Operations take seconds, so they start early enough to overlap with the other faults. */
@@ -296,16 +278,14 @@ export function drawQueueFaults(random: SeededRandom, firstId: number, durationM
 /** A run with a backup has its own faults, and more of those that change what a round has to save. */
 export function drawBackupFaults(random: SeededRandom, firstId: number, durationMs: number): readonly Fault[] {
   const changes = ['move-partition', 'elect-preferred', 'recreate-topic', 'add-partition'] as const;
-  const draw = (kinds: readonly FaultKind[]): Omit<Fault, 'id'>[] =>
-    kinds
-      .filter(() => random.chance(0.6))
-      .map((kind) => ({ kind, atMs: random.nextInt(durationMs), durationMs: 1 + random.nextInt(3_000) }));
-  // The losses are drawn last, so that the other faults of the known seeds do not depend on them.
-  const others = draw([...backupKinds.filter((kind) => kind !== 'lose-objects'), ...changes, 'interrupt-round']);
-  return [...others, ...draw(['lose-objects', 'lose-objects'])].map((fault, index) => ({
-    id: firstId + index,
-    ...fault,
-  }));
+  return ([...backupKinds, ...changes, 'interrupt-round', 'lose-objects'] as const)
+    .filter(() => random.chance(0.6))
+    .map((kind, index) => ({
+      id: firstId + index,
+      kind,
+      atMs: random.nextInt(durationMs),
+      durationMs: 1 + random.nextInt(3_000),
+    }));
 }
 
 export function drawHostFaults(random: SeededRandom, firstId: number, durationMs: number): readonly Fault[] {
@@ -335,23 +315,6 @@ export function drawAddressFaults(random: SeededRandom, firstId: number, faultsM
     const atMs = random.nextInt(faultsMs - 2_000);
     return { id: firstId + index, kind: addressKind, atMs, durationMs: 1 + random.nextInt(1_999) };
   });
-}
-
-interface Addition {
-  readonly kinds: readonly FaultKind[];
-  readonly firstId: number;
-  readonly limits: Limits;
-  readonly meanMs: number;
-}
-
-function drawAdded(random: SeededRandom, { kinds, firstId, limits, meanMs }: Addition): readonly Fault[] {
-  if (limits.weather in ambushesOf || random.chance(0.5)) return [];
-  return Array.from({ length: 1 + random.nextInt(4) }, (_, index) => ({
-    id: firstId + index,
-    kind: kinds[random.nextInt(kinds.length)] as FaultKind,
-    atMs: random.nextInt(limits.durationMs),
-    durationMs: Math.ceil(random.delayMs({ minMs: 5, meanMs })),
-  }));
 }
 
 function totalOf(weights: ReadonlyMap<FaultKind, number>): number {

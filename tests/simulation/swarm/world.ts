@@ -284,11 +284,8 @@ export class World {
       'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT',
       'inter.broker.listener.name': 'INTERNAL',
       'coordinator.connect': this.coordinatorIds.map((n) => `c${n}:${coordinatorPort}`),
-      // Its writes would change the runs of the kept seeds.
-      'metadata.backup.delay.ms': -1,
       ...(this.parameters.hasOperations && {
         'log.dirs': dataDirectories.join(','),
-        'metadata.backup.delay.ms': 1_000,
         'broker.rack': `rack-${id}`,
         'replica.selector.class': 'org.apache.kafka.common.replica.RackAwareReplicaSelector',
       }),

@@ -38,12 +38,6 @@ describe('arguments of npm run sim', () => {
     expect(parse('--seed 7 --faults ,')).toMatchObject({ faults: [] });
   });
 
-  test('a mutant is played in the run that its known seed names', () => {
-    expect(parse('--seed 7')).toMatchObject({ transactions: 'all' });
-    expect(parse('--seed 7 --mutant forget-the-vote')).toMatchObject({ transactions: 'some' });
-    expect(parse('--seed 7 --mutant forget-the-vote --transactions all')).toMatchObject({ transactions: 'all' });
-  });
-
   test.each([
     ['--transactions none', "--transactions is all or some, not 'none'"],
     ['--seeds 0', "--seeds is a whole number from 1 on, not '0'"],

@@ -13,8 +13,7 @@ npm run sim -- --seed 7 [--trace | --minimise] [--mutant NAME]             play 
    --minutes 10       start no new seed after this time
    --workers 2        number of processes, default 2
    --transactions all|some
-                      which runs have transactions. Default all, with --mutant some. some: 10 of 64, and more plain
-                      records in the others; the seeds of seeds.ts and of mutants are such runs
+                      which runs have transactions. Default all. some: a sixth, and more plain records in the others
    --trace            print the faults and what each node logs
    --minimise         find the fewest faults and the shortest time with which the seed still fails
    --mutant NAME      replace a rule of the production code by a wrong one (npm run sim:mutants -- --list)
@@ -65,7 +64,7 @@ export function parseArguments(argv: readonly string[]): Command {
     help: { type: 'boolean' },
   });
   if (values.help) return { kind: 'help' };
-  const transactions = values.transactions ?? (values.mutant === undefined ? 'all' : 'some');
+  const transactions = values.transactions ?? 'all';
   if (transactions !== 'all' && transactions !== 'some') {
     throw new UsageError(`--transactions is all or some, not '${transactions}'`);
   }

@@ -1,16 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { RunReport } from '../swarm/run.ts';
-import {
-  addedKinds,
-  ambushKinds,
-  faultKinds,
-  fileKinds,
-  hostKinds,
-  lastingKinds,
-  lateKinds,
-  latestKinds,
-  operationKinds,
-} from '../swarm/schedule.ts';
+import { ambushKinds, faultKinds, hostKinds, lastingKinds, operationKinds } from '../swarm/schedule.ts';
 import { activityOf, Summary, vacuityOf } from './summary.ts';
 
 /** A run in which everything happened that a sweep requires. */
@@ -37,17 +27,7 @@ const full: RunReport = {
   denied: 200,
   transactions: 100,
   faults: Object.fromEntries(
-    [
-      ...faultKinds,
-      ...addedKinds,
-      ...lateKinds,
-      ...latestKinds,
-      ...fileKinds,
-      ...hostKinds,
-      ...lastingKinds,
-      ...ambushKinds,
-      ...operationKinds,
-    ].map((kind) => [kind, 1]),
+    [...faultKinds, ...hostKinds, ...lastingKinds, ...ambushKinds, ...operationKinds].map((kind) => [kind, 1]),
   ),
   recoveredMs: 900,
 };

@@ -5,16 +5,12 @@ import { queueSeedsBase } from '../queues/parameters.ts';
 import { type RunsWithTransactions, reminderSeedsBase, slowSeedsBase } from '../swarm/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
 import {
-  addedKinds,
   addressKind,
   ambushKinds,
   backupKinds,
   faultKinds,
-  fileKinds,
   hostKinds,
   lastingKinds,
-  lateKinds,
-  latestKinds,
   operationKinds,
   queueKinds,
   reminderKinds,
@@ -84,7 +80,7 @@ export function vacuityOf(
   const queueRuns = above(queueSeedsBase) - above(backupSeedsBase);
   const otherRuns = seeds.length - above(queueSeedsBase);
   const outcomesOfJobs = shareCounts.filter((name) => name !== 'bystanders').map((name) => `jobs ${name}`);
-  const allFaults = [...faultKinds, ...addedKinds, ...lateKinds, ...latestKinds, ...fileKinds, ...lastingKinds];
+  const allFaults = [...faultKinds, ...lastingKinds];
   const missing = [
     ...(queueRuns < sweepMin ? [] : [...outcomesOfJobs, ...queueKinds]),
     ...(backupRuns < sweepMin ? [] : [...backupCounts, ...backupKinds]),
