@@ -23,7 +23,9 @@ export default defineConfig(({ mode }) => ({
     maxWorkers: '100%',
     // Node loads the TypeScript sources itself, as it does in production. This takes a third less CPU time than Vite.
     experimental: { viteModuleRunner: false, nodeLoader: false },
+    globalSetup: 'tests/harness/guardian/vitest-setup.ts',
     setupFiles: [
+      'tests/harness/guardian/vitest-setup.ts',
       'scripts/test-seed.ts',
       'scripts/test-compile-cache.ts',
       'scripts/test-poison.ts',

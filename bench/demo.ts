@@ -7,9 +7,12 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@naru/client';
+import { guardRun } from '../tests/harness/guardian/run.ts';
 import { startLocalCluster } from '../tests/harness/local-cluster.ts';
 import { createTopic, partitionsOf } from '../tests/harness/topics.ts';
 import { waitUntil } from '../tests/harness/wait.ts';
+
+guardRun();
 
 const topic = 'demo';
 const linesMax = 200_000;

@@ -7,6 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { type ParseArgsOptionsConfig, parseArgs } from 'node:util';
 import { parseProperties } from '@naru/config';
+import { guardRun } from '../tests/harness/guardian/run.ts';
 import { release } from './kafka/apache-cluster.ts';
 import { limitFigures, type MachineLimits, measureMachine } from './limits/machine.ts';
 import { aimsOf, type Figure, formatTable, type Run } from './report.ts';
@@ -50,6 +51,8 @@ import { benchCommitRate, benchTransactions } from './workloads/transactions.ts'
 import { benchVerify } from './workloads/verify.ts';
 import { benchWorkerThreads } from './workloads/worker-threads.ts';
 import { benchBacklogMemory, benchBesideBullMq, benchWorkers } from './workloads/workers.ts';
+
+guardRun();
 
 const options = {
   help: { type: 'boolean' },

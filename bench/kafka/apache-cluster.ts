@@ -15,9 +15,9 @@ const javaOptions = ['-Xms1G', '-Xmx1G', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=2
 
 /**
  * Linux can divide the cores among sessions before it divides them among threads. Each node of Naru has its own
- * session, so each node of Kafka gets one too. Ctrl-C then no longer reaches the node, which ends with its parent.
+ * session, so each node of Kafka gets one too.
  */
-const launcher = process.platform === 'linux' ? ['setsid', 'setpriv', '--pdeathsig', 'KILL'] : [];
+const launcher = process.platform === 'linux' ? ['setsid'] : [];
 
 /**
  * Starts three brokers. With its defaults, Kafka acknowledges records once they are in the page cache of the replicas.

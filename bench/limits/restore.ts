@@ -10,10 +10,13 @@ import { join } from 'node:path';
 import { bootstrapServers, type ClusterLayout, Supervisor } from '@naru/cli';
 import { Client } from '@naru/client';
 import { wholeNumber } from '../../tests/harness/command-line.ts';
+import { guardRun } from '../../tests/harness/guardian/run.ts';
 import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { freePortOffset } from '../../tests/harness/ports.ts';
 import { launcher, run } from '../../tests/harness/processes.ts';
 import { serveSlowly } from './slow-bucket.ts';
+
+guardRun();
 
 const latencyMs = 50;
 const size = { brokers: 1, coordinators: 1 };

@@ -2,7 +2,10 @@
 import { fdatasyncSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { guardRun } from '../../tests/harness/guardian/run.ts';
 import { median } from '../report.ts';
+
+guardRun();
 
 const directory = mkdtempSync(join(tmpdir(), 'naru-sync-'));
 const file = openSync(join(directory, 'file'), 'w');

@@ -12,6 +12,7 @@ import { Client } from '@naru/client';
 import { objectStoreOf } from '@naru/runtime';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { wholeNumber } from '../../tests/harness/command-line.ts';
+import { guardRun } from '../../tests/harness/guardian/run.ts';
 import { type LocalCluster, startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { freePortOffset } from '../../tests/harness/ports.ts';
 import { runTool } from '../../tests/harness/processes.ts';
@@ -21,6 +22,8 @@ import { atMost, type Figure, formatTable } from '../report.ts';
 import { costOf, peakMebibytesOf } from '../usage.ts';
 import { runWorkload } from '../worker.ts';
 import { serveSlowly } from './slow-bucket.ts';
+
+guardRun();
 
 type Nodes = Pick<LocalCluster, 'supervisor' | 'bootstrapServers'>;
 

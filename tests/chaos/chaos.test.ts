@@ -1,7 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { mkdtempSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { lastingPath } from '../harness/guardian/run.ts';
 import { type Cell, cells, smokeCells } from './cells.ts';
 import { CellRun } from './run/cell-run.ts';
 import { type Host, missing, networkFor, probeHost } from './run/host.ts';
@@ -20,7 +19,6 @@ test('only controls combine flush.before.ack=false with a fault that loses page 
 });
 
 describe('real processes under faults', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'naru-chaos-test-'));
   let host: Host;
 
   beforeAll(() => {
@@ -38,10 +36,11 @@ describe('real processes under faults', () => {
       const cell = cells.find((one) => one.name === name) as Cell;
       skip(missing(cell, host) !== undefined, missing(cell, host));
       const { network, release } = await networkFor(cell, host);
+      const directory = mkdtempSync(lastingPath('naru-chaos-test-'));
       const run = new CellRun({
         cell,
         network,
-        directory: join(directory, name),
+        directory,
         seed: 1,
         faultMs: 4_000,
         shim: host.shim,
@@ -50,7 +49,6 @@ describe('real processes under faults', () => {
       try {
         const result = await run.run();
         expect(result.violations, `${summaryLine(result)}, kept in ${directory}`).toEqual([]);
-        rmSync(join(directory, name), { recursive: true, force: true });
       } finally {
         await run.close();
         release();

@@ -11,12 +11,12 @@ import {
   rmSync,
   symlinkSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { lastingPath } from '../harness/guardian/run.ts';
 import type { Release } from './releases.ts';
 
 const projectRoot = join(import.meta.dirname, '../..');
-const cache = process.env.NARU_RELEASE_CACHE ?? join(tmpdir(), 'naru-releases');
+const cache = process.env.NARU_RELEASE_CACHE ?? lastingPath('naru-releases');
 
 interface LockedPackage {
   readonly version?: string;

@@ -3,7 +3,7 @@
  * cannot run on this machine is reported as skipped, with the reason.
  */
 import { parseArgs } from 'node:util';
-import { inShard, interruptedStatus, runCommand, UsageError } from '../harness/command-line.ts';
+import { inShard, runCommand, UsageError } from '../harness/command-line.ts';
 import { listingOf } from '../harness/listing.ts';
 import { countsOf, type TestResult, writeReport } from '../harness/report.ts';
 import { part as ansible } from './ansible/part.ts';
@@ -36,9 +36,6 @@ const usage = `npm run test:deploy -- [PART …] [--short] [--shard 2/4] [--list
    --shard   2/4 runs only every fourth of the selected parts, starting with the second
    --list    describe the parts instead of running them
 Exit status 1: a check failed. 2: invalid arguments.`;
-
-// The processes that a part has started exit with this process.
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(interruptedStatus));
 
 await runCommand(async () => {
   const { values, positionals } = parseArgs({

@@ -1,4 +1,5 @@
 import { type ParseArgsOptionsConfig, parseArgs } from 'node:util';
+import { guardRun } from './guardian/run.ts';
 
 /** Invalid arguments. `message` names the problem and the valid values. */
 export class UsageError extends Error {
@@ -49,8 +50,9 @@ export function refuseTogether(values: object, options: readonly string[], why: 
   if (given.length > 0) throw new UsageError(`${given.map((option) => `--${option}`).join(', ')}: ${why}`);
 }
 
-/** Exits with the status that `main` returns, or with 2 and a message after a UsageError. */
+/** Runs `main` under a guardian. Exits with the status that it returns, or with 2 and a message after a UsageError. */
 export async function runCommand(main: () => Promise<number> | number): Promise<never> {
+  guardRun();
   try {
     const status = await main();
     // Output that a pipe has not accepted yet would be lost.

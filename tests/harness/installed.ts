@@ -1,7 +1,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { copyFile, mkdir, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { lastingPath } from './guardian/run.ts';
 import { lastLine, run } from './processes.ts';
 
 /** A program or its registry is not available. Tests that need the program are skipped and do not count as passed. */
@@ -20,7 +20,7 @@ export async function ifAvailable<T>(start: () => Promise<T>): Promise<T | Unava
 }
 
 /** Third-party clients are installed here, outside the project, and reused by the next run. */
-const cacheDirectory = process.env.NARU_CONFORMANCE_CACHE ?? join(tmpdir(), 'naru-conformance');
+const cacheDirectory = process.env.NARU_CONFORMANCE_CACHE ?? lastingPath('naru-conformance');
 const installTimeoutMs = 180_000;
 /** Compiling librdkafka takes several minutes of one core. */
 const buildTimeoutMs = 1_200_000;

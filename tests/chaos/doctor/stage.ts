@@ -1,9 +1,9 @@
 import { mkdtempSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Examination, Finding } from '../../../services/cli/src/doctor/finding.ts';
 import { Agent } from '../../harness/faults/agent.ts';
 import { client } from '../../harness/faults/network.ts';
+import { lastingPath } from '../../harness/guardian/run.ts';
 import { launcher, run } from '../../harness/processes.ts';
 import type { Cell } from '../cells.ts';
 import type { Violation } from '../checker/violation.ts';
@@ -46,7 +46,7 @@ export function cellOf(fault: Fault): Cell {
 
 export async function openStage(cell: Cell, host: Host): Promise<Stage> {
   const { network, release } = await networkFor(cell, host);
-  const directory = mkdtempSync(join(tmpdir(), 'naru-doctor-'));
+  const directory = mkdtempSync(lastingPath('naru-doctor-'));
   const [begun, ended] = [Promise.withResolvers<FaultContext>(), Promise.withResolvers<void>()];
   const hold = (context: FaultContext): Promise<void> => {
     begun.resolve(context);

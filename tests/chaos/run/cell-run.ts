@@ -4,6 +4,7 @@ import { Agent } from '../../harness/faults/agent.ts';
 import { delay, monotonicMs } from '../../harness/faults/monotonic.ts';
 import { type ChaosNetwork, client, type Endpoint } from '../../harness/faults/network.ts';
 import { ShimControl } from '../../harness/faults/preload-shim.ts';
+import { removeWithRun } from '../../harness/guardian/run.ts';
 import { keepLogs } from '../../harness/logs.ts';
 import { remindersTopic } from '../../harness/schedules/workload.ts';
 import { waitUntil } from '../../harness/wait.ts';
@@ -87,6 +88,7 @@ export class CellRun {
   readonly #shims = new Map<Endpoint, ShimControl>();
   readonly #disks: NodeDisks;
   readonly #dice: Dice;
+  readonly #keepFiles: () => void;
   #isReadToTheEnd = false;
   /** The logs on the brokers' disks after a graceful shutdown. */
   #logs: readonly ReplicaLog[] | undefined;
@@ -107,6 +109,7 @@ export class CellRun {
     this.#options = options;
     this.#disks = new NodeDisks(options.directory);
     this.#dice = diceOf(options.seed);
+    this.#keepFiles = removeWithRun(options.directory);
   }
 
   async run(): Promise<CellResult> {
@@ -193,6 +196,7 @@ export class CellRun {
       await this.#cluster?.close();
       this.#options.network.heal();
       this.#disks.close();
+      this.#keepFiles();
     })();
     return this.#closed;
   }

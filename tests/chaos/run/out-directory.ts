@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UsageError } from '../../harness/command-line.ts';
-import { isAlive, processIdentity } from '../../harness/faults/process-identity.ts';
+import { statusOf } from '../../harness/guardian/process-table.ts';
+import { lastingPath } from '../../harness/guardian/run.ts';
 
 const lockName = 'harness';
 
@@ -29,7 +29,7 @@ export class OutDirectory {
 
   /** The default: a directory in the temporary directory that no other harness uses. */
   static usual(): OutDirectory {
-    const path = join(tmpdir(), 'naru-chaos');
+    const path = lastingPath('naru-chaos');
     return new OutDirectory(ownerOf(path) === undefined ? path : `${path}-${process.pid}`);
   }
 
@@ -51,13 +51,13 @@ export class OutDirectory {
     if (owner !== undefined) {
       throw new UsageError(`process ${owner} uses ${this.path}; choose another directory with --out`);
     }
-    writeFileSync(join(this.path, lockName), processIdentity(process.pid) ?? '');
+    writeFileSync(join(this.path, lockName), `${process.pid}.${statusOf(process.pid)?.startTicks}`);
   }
 }
 
 /** Process id of the harness that uses the directory; undefined if there is none. */
 function ownerOf(path: string): string | undefined {
   const lock = join(path, lockName);
-  const owner = existsSync(lock) ? readFileSync(lock, 'utf8') : '';
-  return isAlive(owner) ? owner.split('.')[0] : undefined;
+  const [pid, startTicks] = existsSync(lock) ? readFileSync(lock, 'utf8').split('.') : [];
+  return statusOf(Number(pid))?.startTicks === Number(startTicks) ? pid : undefined;
 }

@@ -1,6 +1,6 @@
 import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { lastingPath, removeWithRun } from '../../harness/guardian/run.ts';
 import { Program } from '../../harness/processes.ts';
 import { waitUntil } from '../../harness/wait.ts';
 import type { CheckList } from '../check-list.ts';
@@ -21,8 +21,10 @@ const name = 'numbers';
 const patienceMs = 120_000;
 
 export async function runThroughFailovers(run: FailoverRun, list: CheckList): Promise<void> {
-  const directory = await mkdtemp(join(tmpdir(), 'naru-failover-'));
-  const isGood = await runIn(directory, run, list);
+  const directory = await mkdtemp(lastingPath('naru-failover-'));
+  const keep = removeWithRun(directory);
+  if (process.env.NARU_CONFORMANCE_KEEP) keep();
+  const isGood = await runIn(directory, run, list).finally(keep);
   if (isGood && !process.env.NARU_CONFORMANCE_KEEP) await rm(directory, { recursive: true, force: true });
   else console.log(`The logs are in ${directory}`);
 }

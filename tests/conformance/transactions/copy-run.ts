@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ConsumerRecord, TopicPartition } from '@naru/client';
+import { lastingPath, removeWithRun } from '../../harness/guardian/run.ts';
 import { keepLogs } from '../../harness/logs.ts';
 import type { CheckList } from '../check-list.ts';
 import { differences } from './compare.ts';
@@ -40,10 +40,13 @@ interface Copying {
  * all processes are kept.
  */
 export async function copyThroughFaults(run: CopyRun, list: CheckList): Promise<void> {
-  const directory = mkdtempSync(join(tmpdir(), 'naru-transactions-'));
+  const directory = mkdtempSync(lastingPath('naru-transactions-'));
+  const keep = removeWithRun(directory);
+  if (process.env.NARU_CONFORMANCE_KEEP !== undefined) keep();
   await copyIn(directory, run, list).catch((error: Error) =>
     list.verdict('completes without an error', false, `${error.stack}`),
   );
+  keep();
   const hasFailed = list.checks.some(({ outcome }) => outcome.kind === 'failed');
   if (hasFailed) keepLogs(directory, undefined, '**/{node.log*,*.txt}');
   if (hasFailed) console.error(`The logs of this run are in ${directory}`);

@@ -1,6 +1,6 @@
 import { globSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { lastingPath } from '../../harness/guardian/run.ts';
 import { condaPrograms, Unavailable } from '../../harness/installed.ts';
 import { Program, run } from '../../harness/processes.ts';
 import { waitUntil } from '../../harness/wait.ts';
@@ -23,7 +23,7 @@ const directories = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', 
  */
 export async function obtainProgram(name: string, { debian, conda }: Packages): Promise<string> {
   // Test files run in parallel, and a program can be found before its installation is complete.
-  await using lock = new Program('flock', ['--no-fork', join(tmpdir(), 'naru-install.lock'), 'cat']);
+  await using lock = new Program('flock', ['--no-fork', lastingPath('naru-install.lock'), 'cat']);
   lock.child.stdin.write('locked');
   await waitUntil(() => lock.stdout !== '' || !lock.isRunning, installTimeoutMs);
 

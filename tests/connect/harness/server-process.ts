@@ -1,7 +1,8 @@
-import { chmodSync, chownSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, chownSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { allProcesses, killIfRunning } from '../../harness/guardian/process-table.ts';
 import { keepLogs } from '../../harness/logs.ts';
 import { lastLine, Program, run } from '../../harness/processes.ts';
 
@@ -18,7 +19,8 @@ const setpriv = ['/usr/bin/setpriv', '/bin/setpriv'].find((path) => existsSync(p
 
 /**
  * A server with a temporary working directory, which can be killed and started again with the same data. On Linux,
- * the kernel kills the server if the test process dies.
+ * the kernel kills the server if the test process dies. The guardian would miss Redis, which overwrites its
+ * environment with its title.
  */
 export class ServerProcess implements AsyncDisposable {
   readonly name: string;
@@ -83,7 +85,7 @@ export class ServerProcess implements AsyncDisposable {
     if (pid === undefined || !this.isRunning) return;
     // A suspended server cannot start processes that the search would miss.
     this.signal('SIGSTOP');
-    for (const descendant of descendantsOf(pid)) ignoringExited(() => process.kill(descendant, 'SIGKILL'));
+    for (const descendant of descendantsOf(pid)) killIfRunning(descendant);
     await this.#program?.kill();
   }
 
@@ -111,18 +113,7 @@ export function isListening(port: number): Promise<boolean> {
 }
 
 function descendantsOf(root: number): number[] {
-  const pids = existsSync('/proc') ? readdirSync('/proc').map(Number).filter(Number.isInteger) : [];
-  const parentOf = (pid: number): number =>
-    Number(ignoringExited(() => /.*\) \S (\d+)/s.exec(readFileSync(`/proc/${pid}/stat`, 'utf8'))?.[1]));
-  const children = Map.groupBy(pids, parentOf);
-  const below = (pid: number): number[] => (children.get(pid) ?? []).flatMap((child) => [child, ...below(child)]);
+  const children = Map.groupBy(allProcesses(), ({ parent }) => parent);
+  const below = (parent: number): number[] => (children.get(parent) ?? []).flatMap(({ pid }) => [pid, ...below(pid)]);
   return below(root);
-}
-
-function ignoringExited<T>(action: () => T): T | undefined {
-  try {
-    return action();
-  } catch {
-    return undefined;
-  }
 }

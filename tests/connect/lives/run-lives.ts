@@ -1,9 +1,12 @@
 // Runs generated lives of databases. README.md describes the flags.
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { guardRun } from '../../harness/guardian/run.ts';
 import { run } from '../../harness/processes.ts';
 import { cohortOf } from './cohort.ts';
 import type { Outcome } from './database.ts';
+
+guardRun();
 
 const { values } = parseArgs({
   options: {

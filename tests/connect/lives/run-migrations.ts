@@ -1,10 +1,13 @@
 // Copies databases while the migrations of applications run. README.md describes the flags.
 import { basename } from 'node:path';
 import { parseArgs } from 'node:util';
+import { guardRun } from '../../harness/guardian/run.ts';
 import { type MigrationResult, playMigrations, readMigrations } from './application.ts';
 import { Copy, formats } from './copy.ts';
 import { checkout, Site } from './site.ts';
 import { targetProducts } from './targets.ts';
+
+guardRun();
 
 const unattendedShareMin = 0.95;
 

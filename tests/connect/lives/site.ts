@@ -4,6 +4,7 @@ import { existsSync, mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { removeWithRun } from '../../harness/guardian/run.ts';
 import { waitUntil } from '../../harness/wait.ts';
 import { startRegistry } from '../../schema-registry/harness.ts';
 import { products, type TestDatabase } from '../database/databases.ts';
@@ -60,6 +61,7 @@ export class Site implements AsyncDisposable {
     // The broker does not crash here, and its syncs would slow the creation of hundreds of topics.
     const parent = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
     const dataDirectory = this.#resources.use(mkdtempDisposableSync(join(parent, 'naru-lives-'))).path;
+    removeWithRun(dataDirectory);
     this.cluster = this.#resources.use(await ConnectCluster.start({ dataDirectory }));
     this.registryUrl = this.#resources.use(await startRegistry(this.cluster.brokers.bootstrapServers)).url;
   }

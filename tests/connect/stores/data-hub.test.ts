@@ -2,11 +2,12 @@ import { chmodSync, mkdtempDisposableSync, readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { lastingPath } from '../../harness/guardian/run.ts';
 import { Program } from '../../harness/processes.ts';
 import { installTimeoutMs } from '../harness/programs.ts';
 
 const example = join(import.meta.dirname, '../../../examples/data-hub/main.ts');
-const cache = process.env.NARU_CONFORMANCE_CACHE ?? join(tmpdir(), 'naru-conformance');
+const cache = process.env.NARU_CONFORMANCE_CACHE ?? lastingPath('naru-conformance');
 
 it.for([
   { name: 'runs to its end', status: 0, output: /index down +bulk store 5000.*index 5000.*5000 rows once/s },

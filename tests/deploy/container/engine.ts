@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { removeTree } from '../../harness/guardian/remove-tree.ts';
 import { lastLine, type Output, run } from '../../harness/processes.ts';
 import type { Image } from './container.ts';
 
@@ -21,11 +22,6 @@ export class Engine implements Disposable {
     '--cgroup-manager=cgroupfs',
     '--events-backend=none',
   ];
-
-  constructor() {
-    // The mounts would otherwise outlive an interruption.
-    process.once('exit', this.#remove);
-  }
 
   /** Runs an image without a network, until its command exits. */
   runOnce(image: string, ...command: readonly string[]): Promise<Output> {
@@ -65,13 +61,7 @@ export class Engine implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    process.off('exit', this.#remove);
-    this.#remove();
-  }
-
-  readonly #remove = (): void => {
     spawnSync('podman', [...this.#flags, 'rm', '--all', '--force', '--time=0']);
-    spawnSync('umount', [join(this.folder, 'store', 'overlay')]);
-    rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
-  };
+    removeTree(this.folder);
+  }
 }

@@ -1,8 +1,10 @@
 import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { removeWithRun } from '../../harness/guardian/run.ts';
 
 /** Network namespaces that can reach only each other. */
 export class Network {
-  readonly #name = `naru-containers-${process.pid}`;
+  readonly #name = `naru-containers-${randomUUID()}`;
   readonly #namespaces: string[] = [];
   #lastHost = 0;
 
@@ -41,6 +43,7 @@ export class Network {
   }
 
   #add(namespace: string): void {
+    removeWithRun(`/run/netns/${namespace}`);
     ip('netns', 'add', namespace);
     this.#namespaces.push(namespace);
     ip('-n', namespace, 'link', 'set', 'lo', 'up');

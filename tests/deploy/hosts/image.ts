@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { lastingPath } from '../../harness/guardian/run.ts';
 import { lastLine, run } from '../../harness/processes.ts';
 
 /** Slow build results are cached here, outside the project, for the next run. */
-export const cache = process.env.NARU_DEPLOY_CACHE ?? join(tmpdir(), 'naru-deploy');
+export const cache = process.env.NARU_DEPLOY_CACHE ?? lastingPath('naru-deploy');
 const timeoutMs = 600_000;
 
 /** The packages of a Debian cloud image that the playbooks, the hosts and Node.js require. */

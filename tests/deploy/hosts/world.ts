@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { removeWithRun } from '../../harness/guardian/run.ts';
 import { isInstalled, lastLine, type Output, run } from '../../harness/processes.ts';
 
 /** The bridge to which the hosts are connected, and the address of the machine from which Ansible runs. */
@@ -11,7 +12,7 @@ export const controlAddress = '10.73.0.1';
 /**
  * $0 is the folder of the world, and the arguments are its control groups. The init process of the namespaces runs as
  * long as standard input is open. When it exits, the kernel removes all processes, mounts and interfaces in the
- * namespaces, so nothing is left behind even if the test is killed.
+ * namespaces.
  */
 const keeper = `
   unshare --net --mount --pid --fork --mount-proc --kill-child sh -c 'echo started; read -r _' 2>&1
@@ -43,8 +44,8 @@ export class World {
   private constructor() {
     this.folder = mkdtempSync(join(tmpdir(), 'naru-hosts-'));
     this.#controlGroups = hierarchies().map((hierarchy) => join(hierarchy, basename(this.folder)));
-    // The keeper runs in its own session, so that it still cleans up after Ctrl-C or after this process exits.
-    this.#keeper = spawn('sh', ['-c', keeper, this.folder, ...this.#controlGroups], { detached: true });
+    for (const group of this.#controlGroups) removeWithRun(group);
+    this.#keeper = spawn('sh', ['-c', keeper, this.folder, ...this.#controlGroups]);
   }
 
   /** Throws with the reason if this machine does not permit the namespaces. */

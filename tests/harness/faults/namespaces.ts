@@ -1,12 +1,8 @@
 import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { removeTree } from '../guardian/remove-tree.ts';
+import { removeWithRun } from '../guardian/run.ts';
 import type { ChaosNetwork, Endpoint } from './network.ts';
-import { isAlive, processIdentity } from './process-identity.ts';
-
-/**
- * Prefix of the namespaces' names. The identity of the harness process follows (`processIdentity`), so that the
- * leftovers of a dead harness can be recognised.
- */
-const namePrefix = 'naru-chaos-';
 
 function ip(...args: string[]): string {
   return execFileSync('ip', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
@@ -28,7 +24,7 @@ export class NamespaceNetwork implements ChaosNetwork {
   readonly kind = 'namespaces' as const;
   readonly canDelay: boolean;
   readonly #endpoints: readonly Endpoint[];
-  readonly #prefix = `${namePrefix}${processIdentity(process.pid)}-`;
+  readonly #prefix = `naru-chaos-${randomUUID()}-`;
   readonly #rules = new Set<string>();
   readonly #delayed = new Set<Endpoint>();
   readonly #lossy = new Set<Endpoint>();
@@ -36,7 +32,7 @@ export class NamespaceNetwork implements ChaosNetwork {
   /** Throws if the host does not permit it. */
   constructor(endpoints: readonly Endpoint[]) {
     this.#endpoints = endpoints;
-    removeLeftovers();
+    for (const file of this.#files) removeWithRun(file);
     try {
       this.#build();
       this.canDelay = this.#probeDelay();
@@ -103,7 +99,11 @@ export class NamespaceNetwork implements ChaosNetwork {
   }
 
   close(): void {
-    removeNamespaces((name) => name.startsWith(this.#prefix));
+    for (const file of this.#files) removeTree(file);
+  }
+
+  get #files(): string[] {
+    return ['router', ...this.#endpoints].map((endpoint) => `/run/netns/${this.#name(endpoint)}`);
   }
 
   get #router(): string {
@@ -161,29 +161,4 @@ export class NamespaceNetwork implements ChaosNetwork {
 
 function tc(namespace: string, ...args: string[]): void {
   execFileSync('tc', ['-n', namespace, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
-}
-
-function namespaces(): string[] {
-  return ip('netns', 'list')
-    .split('\n')
-    .map((line) => line.split(' ')[0] as string)
-    .filter((name) => name.startsWith(namePrefix));
-}
-
-function removeNamespaces(which: (name: string) => boolean): void {
-  for (const name of namespaces().filter(which)) {
-    try {
-      ip('netns', 'del', name);
-    } catch {
-      // Another run has removed it at the same time.
-    }
-  }
-}
-
-/** Removes the namespaces of harnesses that were killed. */
-function removeLeftovers(): void {
-  removeNamespaces((name) => {
-    const owner = name.slice(namePrefix.length).split('-')[0] as string;
-    return !isAlive(owner);
-  });
 }

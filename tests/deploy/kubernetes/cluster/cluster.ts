@@ -1,12 +1,15 @@
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { kubernetes } from '../../../../scripts/ci/programs.ts';
+import { lastingPath, outsideRun } from '../../../harness/guardian/run.ts';
 import { Unavailable } from '../../../harness/installed.ts';
 import { isInstalled, lastLine, Program, type RunOptions, run } from '../../../harness/processes.ts';
 
-export const cache = process.env.NARU_KUBE_CACHE ?? join(tmpdir(), 'naru-kubernetes');
+export const cache = process.env.NARU_KUBE_CACHE ?? lastingPath('naru-kubernetes');
+// cluster.sh would otherwise look in the temporary directory of this run.
+process.env.NARU_KUBE_CACHE = cache;
 /** Keeps the cluster, its image and the pods of the last scenario for the next run. */
 export const isKept = process.env.NARU_KUBE_KEEP === 'true';
 const script = join(import.meta.dirname, 'cluster.sh');
@@ -29,7 +32,7 @@ export async function must(program: string, argv: readonly string[], options: Ru
 
 /** Runs a command of cluster.sh. */
 export function control(...argv: readonly string[]): Promise<string> {
-  return must(script, argv, { env: { NARU_KUBE_CACHE: cache } });
+  return must(script, argv);
 }
 
 /** Returns the cluster that the variables name, if any. It never reads `KUBECONFIG` or a current context. */
@@ -41,7 +44,6 @@ export async function namedCluster(variables: NodeJS.ProcessEnv): Promise<Cluste
   const extract = ['config', 'view', '--minify', '--flatten', `--kubeconfig=${file}`, `--context=${context}`];
   const text = await must('kubectl', extract);
   const folder = mkdtempSync(join(tmpdir(), 'naru-kubeconfig-'));
-  process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
   writeFileSync(join(folder, 'config'), text);
   const settings = [`KUBECONFIG=${folder}/config`, `KUBECACHEDIR=${folder}/cache`];
   return {
@@ -87,7 +89,7 @@ export async function requirePrograms(programs: readonly string[]): Promise<void
 async function claimCluster(): Promise<void> {
   mkdirSync(cache, { recursive: true });
   const keep = ['sh', '-c', 'echo locked; read -r _; "$0" down > /dev/null 2>&1', isKept ? 'true' : script];
-  const keeper = new Program('setsid', ['flock', '--timeout', '90', join(cache, 'lock'), ...keep]);
+  const keeper = new Program('setsid', ['flock', '--timeout', '90', join(cache, 'lock'), ...keep], { env: outsideRun });
   await keeper
     .waitUntilReady('flock', () => keeper.stdout !== '', 120_000)
     .catch((cause) => {
