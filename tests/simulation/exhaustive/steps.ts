@@ -149,7 +149,6 @@ function decide(
   const view = {
     image: { ...emptyImage, brokers, directories },
     controllerEpoch: 1,
-    stopping: new Set<number>(),
     away: [],
     settingsOf: () => settings,
   };

@@ -2,8 +2,7 @@ import type { Mutant } from './mutant.ts';
 
 const broker = 'services/broker/src/';
 const handover = `${broker}controller/core/handover.ts`;
-const election = `${broker}controller/core/leader-election.ts`;
-const admission = `${broker}replication/isr-admission.ts`;
+const standing = `${broker}metadata/standing.ts`;
 const monitor = `${broker}replication/impairment-monitor.ts`;
 
 const guard = 'row 73';
@@ -51,17 +50,17 @@ export const handoverMutants: readonly Mutant[] = [
   },
   {
     name: 'prefer-an-impaired-leader',
-    file: election,
-    line: "if (stage === 'silent' || (health !== undefined && isImpairedLeader(health, brokerId))) return 3;",
-    wrong: "if (stage === 'silent') return 3;",
+    file: standing,
+    line: 'if (is.silent || cannotLead) rank = 4;',
+    wrong: 'if (is.silent) rank = 4;',
     guard,
     test: tests.decision,
   },
   {
     name: 'admit-an-impaired-follower',
-    file: admission,
-    line: 'const excluded = set.replicas.filter((id) => id === asideId || isImpaired(id));',
-    wrong: 'const excluded = set.replicas.filter((id) => id === asideId);',
+    file: standing,
+    line: 'const isCutOff = cannotFollow(health?.impairmentsOf(brokerId), set.leader, isFailedOrRecovering);',
+    wrong: 'const isCutOff = false;',
     guard,
     test: tests.cluster,
   },

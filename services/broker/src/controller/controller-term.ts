@@ -290,7 +290,6 @@ export class ControllerTerm {
     return {
       image,
       controllerEpoch: this.election.epoch,
-      stopping: new Set([...image.brokers.values()].filter((broker) => broker.stopping).map((broker) => broker.id)),
       away: absentBrokers(image, this.#nowMs),
       lastHosts: this.#options.publisher.lastHosts,
       settingsOf: (topic) => partitionSettings(topic, image, this.#options.settings),

@@ -1,8 +1,8 @@
 import { hostsOf } from './hosts.ts';
 import { impairmentsOfReplica, isReported } from './impairments.ts';
 import { reportedLog } from './log-status.ts';
-import { isAlive, type MetadataImage } from './metadata-image.ts';
-import type { Member } from './partition-state.ts';
+import { isAlive, type MetadataImage, type PartitionImage } from './metadata-image.ts';
+import { effectiveMinIsr, type Member, noLeader } from './partition-state.ts';
 import { confirmedReports, slowBrokers } from './slow-brokers.ts';
 import { replicaKey } from './znode-codecs.ts';
 
@@ -14,8 +14,17 @@ export interface ReplicaSet {
   readonly adding: readonly number[];
   /** The replicas that a reassignment is removing. */
   readonly removing: readonly number[];
+  readonly leader: number;
   readonly isr: readonly Member[];
+  readonly aside: readonly Member[] | undefined;
   readonly minIsr: number;
+}
+
+export function replicaSetOf(topicId: string, partition: number, image: PartitionImage, minInSync = 1): ReplicaSet {
+  const { replicas, adding, removing } = image;
+  const { leader = noLeader, isr = [], aside } = image.state ?? {};
+  const minIsr = effectiveMinIsr(minInSync, replicas.length - adding.length);
+  return { topicId, partition, replicas, adding, removing, leader, isr, aside, minIsr };
 }
 
 /**

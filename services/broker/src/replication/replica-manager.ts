@@ -3,6 +3,7 @@ import type { Rpc } from '@naru/rpc';
 import {
   type Clock,
   type Deadlines,
+  groupBy,
   longWorkOf,
   type Random,
   type Steps,
@@ -21,7 +22,9 @@ import type { BrokerImage, ConfigOverrides, MetadataImage, TopicImage } from '..
 import { nextEpoch } from '../metadata/partition-change.ts';
 import { effectiveMinIsr, type Member, noLeader } from '../metadata/partition-state.ts';
 import type { IsrWriter } from '../metadata/partition-state-writer.ts';
+import { replicaSetOf } from '../metadata/set-aside.ts';
 import { currentReports } from '../metadata/slow-brokers.ts';
+import { type Standing, standingOf } from '../metadata/standing.ts';
 import { replicaKey } from '../metadata/znode-codecs.ts';
 import { ReplicaTraffic } from '../observability/traffic/topic-traffic.ts';
 import type { Registrations } from './core/leader-state.ts';
@@ -29,7 +32,6 @@ import type { FollowedLeader } from './core/partition-state-machine.ts';
 import { targetOf } from './core/replica-lifecycle.ts';
 import { HighWatermarkHold } from './high-watermark-hold.ts';
 import { HostedPartition, type HostingEvents } from './hosted-partition.ts';
-import { type Admission, admissionOf, unrestricted } from './isr-admission.ts';
 import { writeState } from './isr-change.ts';
 import { LeadershipWait } from './leadership-wait.ts';
 import type { LocalReplica } from './local-replica.ts';
@@ -279,33 +281,33 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
 
   #updateAdmissible(hosted: HostedPartition | undefined): void {
     if (hosted?.partition === undefined) return;
-    const admission = this.#admissionOf(hosted.identity);
-    hosted.partition.replica.registrationsChanged(this.#admissibleFor(hosted.identity, admission), admission.recalled);
+    const places = this.#placesOf(hosted.identity);
+    hosted.partition.replica.registrationsChanged(this.#admissibleFor(hosted.identity, places), places.recalled ?? []);
   }
 
   /**
    * The brokers that may join the ISR of a partition. Excludes those whose registration says that their log is damaged
    * (until the repair has started) or that they are impaired: the controller would remove them again.
    */
-  #admissibleFor(identity: LogIdentity, admission = this.#admissionOf(identity)): Registrations {
+  #admissibleFor(identity: LogIdentity, places = this.#placesOf(identity)): Registrations {
     const damaged = [...this.#brokers.values()].filter(
       (broker) => reportedLog(broker, identity.topicId, identity.partition).status !== 'intact',
     );
-    const excluded = [...damaged.map(({ id }) => id), ...admission.excluded];
+    const excluded = [...damaged.map(({ id }) => id), ...(places.excluded ?? [])];
     if (excluded.length === 0) return this.#admissible;
     return new Map([...this.#admissible].filter(([brokerId]) => !excluded.includes(brokerId)));
   }
 
-  #admissionOf({ topic: name, topicId, partition }: LogIdentity): Admission {
-    if (!this.#isAnyImpaired || this.#image === undefined) return unrestricted;
+  #placesOf({ topic: name, topicId, partition }: LogIdentity): Partial<Record<Standing['place'], number[]>> {
+    const image = this.#image;
+    if (!this.#isAnyImpaired || image === undefined) return {};
     const { brokerId, logConfigOf } = this.#options;
-    const topic = this.#image.topics.get(name);
-    const image = topic?.partitions[partition];
-    if (topic === undefined || image?.state === undefined) return unrestricted;
-    const { replicas, adding, removing, state } = image;
-    const minIsr = this.#minInSyncOf({ topic: name, partition }, logConfigOf(topic.config));
-    const set = { topicId, partition, replicas, adding, removing, isr: state.isr, minIsr };
-    return admissionOf(this.#image, brokerId, set, state.aside);
+    const topic = image.topics.get(name);
+    const current = topic?.partitions[partition];
+    if (topic === undefined || current?.state === undefined) return {};
+    const minInSync = logConfigOf(topic.config)['min.insync.replicas'];
+    const set = { ...replicaSetOf(topicId, partition, current, minInSync), leader: brokerId };
+    return Object.fromEntries(groupBy(set.replicas, (id) => standingOf(image, set, id).place));
   }
 
   /** Replicas that a reassignment is adding do not count, because writes would otherwise wait for the whole copy. */

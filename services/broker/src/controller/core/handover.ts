@@ -1,20 +1,6 @@
-import {
-  cannotFollow,
-  type Impairments,
-  isFailed,
-  isFailedOrRecovering,
-  isReported,
-  type StageTest,
-} from '../../metadata/impairments.ts';
+import { isFailed, isReported } from '../../metadata/impairments.ts';
 import type { Member } from '../../metadata/partition-state.ts';
-
-/** The replicas of one partition, with the impairments that their brokers report (row 73). */
-export interface ReplicaHealth {
-  /** The replicas that are in the ISR or could join it: registered, not damaged and not shutting down. */
-  readonly available: readonly number[];
-  readonly impairmentsOf: (brokerId: number) => Impairments | undefined;
-  readonly minIsr: number;
-}
+import { type ReplicaHealth, workingWith } from '../../metadata/replica-health.ts';
 
 export interface Roles {
   readonly leader: Member;
@@ -55,21 +41,6 @@ export function withoutImpaired(health: ReplicaHealth, { leader, isr }: Roles): 
   // If the last follower is about to report the leader as well, the next decision is a handover, which needs this ISR.
   const needed = Math.max(health.minIsr, Math.min(remaining.length, 2));
   return certain.length >= needed ? remaining : isr;
-}
-
-/** Whether the disk of this broker has failed, or more replicas would work with another leader. */
-export function isImpairedLeader(health: ReplicaHealth, brokerId: number): boolean {
-  if (isFailedOrRecovering(health.impairmentsOf(brokerId)?.disk)) return true;
-  const working = (leaderId: number): number => workingWith(health, leaderId, isFailedOrRecovering).length;
-  const own = working(brokerId);
-  return health.available.some((other) => working(other) > own);
-}
-
-/** The replicas that can store a record if this broker leads, including the broker itself. */
-function workingWith(health: ReplicaHealth, leaderId: number, counts: StageTest): readonly number[] {
-  const { available, impairmentsOf } = health;
-  if (counts(impairmentsOf(leaderId)?.disk)) return [];
-  return [leaderId, ...available.filter((id) => id !== leaderId && !cannotFollow(impairmentsOf(id), leaderId, counts))];
 }
 
 /**

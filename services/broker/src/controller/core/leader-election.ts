@@ -1,5 +1,4 @@
 import { brokersWithout, supports } from '../../metadata/features.ts';
-import { impairmentsOfReplica } from '../../metadata/impairments.ts';
 import { isEndDue, type ReportedStatus, reportedLog } from '../../metadata/log-status.ts';
 import {
   isAlive,
@@ -11,7 +10,6 @@ import {
 import * as change from '../../metadata/partition-change.ts';
 import {
   awaitsMembers,
-  effectiveMinIsr,
   includesMember,
   type Member,
   nextElr,
@@ -19,12 +17,13 @@ import {
   type PartitionState,
   sameMembers,
 } from '../../metadata/partition-state.ts';
-import { replicaSetAside } from '../../metadata/set-aside.ts';
+import { healthOf, type ReplicaHealth } from '../../metadata/replica-health.ts';
+import { type ReplicaSet, replicaSetAside, replicaSetOf } from '../../metadata/set-aside.ts';
 import { confirmedReports, slowBrokers } from '../../metadata/slow-brokers.ts';
-import type { SlowStage } from '../../metadata/slow-reports.ts';
+import { standingOf } from '../../metadata/standing.ts';
 import { replicaKey } from '../../metadata/znode-codecs.ts';
 import { firstEpochOf } from './first-epoch.ts';
-import { handOver, isImpairedLeader, type ReplicaHealth, type Roles, withoutImpaired } from './handover.ts';
+import { handOver, type Roles, withoutImpaired } from './handover.ts';
 import { type ComparedPartition, compareLogs } from './log-comparison.ts';
 import { bestLiveLogs, type LiveLog } from './unclean-election.ts';
 
@@ -33,11 +32,6 @@ export interface ClusterView {
   readonly image: MetadataImage;
   /** Written into every partition state that this controller decides. */
   readonly controllerEpoch: number;
-  /**
-   * Brokers in a controlled shutdown. They are alive, but are neither elected nor assigned replicas if other brokers
-   * suffice.
-   */
-  readonly stopping: ReadonlySet<number>;
   /**
    * Brokers that are not registered now and are expected to return. They may be assigned replicas
    * (`absent-brokers.ts`).
@@ -82,15 +76,9 @@ export interface Decision {
 }
 
 /** The input of the decision about one partition. */
-interface Candidate {
+interface Candidate extends ReplicaSet {
   readonly view: ClusterView;
   readonly topic: TopicImage;
-  readonly partition: number;
-  readonly replicas: readonly number[];
-  /** The subset of `replicas` that a reassignment has added. These replicas may have no records yet. */
-  readonly adding: readonly number[];
-  readonly removing: readonly number[];
-  readonly minIsr: number;
   readonly unclean: boolean;
   /** Undefined while no replica reports an impairment. */
   readonly health: ReplicaHealth | undefined;
@@ -126,7 +114,7 @@ export function decidePreferred(view: ClusterView, topic: TopicImage, partition:
   if (state === undefined || state.leader === image.replicas[0]) return undefined;
   const candidate = candidateOf(view, topic, partition, image);
   const preferred = state.isr.find((member) => member.brokerId === image.replicas[0]);
-  if (preferred === undefined || !isUsable(candidate, preferred) || reluctance(candidate, preferred) > 0) {
+  if (preferred === undefined || !isUsable(candidate, preferred) || rankOf(candidate, preferred) > 0) {
     return undefined;
   }
   return elected(candidate, state, preferred, remainingIsr(candidate, state, preferred), 'preferred');
@@ -171,26 +159,9 @@ export function decideWithin(
 
 function candidateOf(view: ClusterView, topic: TopicImage, partition: number, image: PartitionImage): Candidate {
   const settings = view.settingsOf(topic);
-  const candidate = {
-    view,
-    topic,
-    partition,
-    replicas: image.replicas,
-    adding: image.adding,
-    removing: image.removing,
-    minIsr: effectiveMinIsr(settings.minInsyncReplicas, image.replicas.length - image.adding.length),
-    unclean: settings.uncleanLeaderElection || view.isUncleanRequested === true,
-    health: undefined,
-  };
-  const impairmentsOf = (brokerId: number) => {
-    const impairments = view.image.brokers.get(brokerId)?.impairments;
-    return impairments && impairmentsOfReplica(impairments, replicaKey(topic.id, partition));
-  };
-  if (!image.replicas.some(impairmentsOf)) return candidate;
-  const available = image.replicas.filter(
-    (id) => view.image.brokers.has(id) && !view.stopping.has(id) && !isDamaged(candidate, id),
-  );
-  return { ...candidate, health: { available, impairmentsOf, minIsr: candidate.minIsr } };
+  const set = replicaSetOf(topic.id, partition, image, settings.minInsyncReplicas);
+  const unclean = settings.uncleanLeaderElection || view.isUncleanRequested === true;
+  return Object.assign(set, { view, topic, unclean, health: healthOf(view.image, set) });
 }
 
 /** True if this exact incarnation of the member is alive and its log is not damaged. */
@@ -283,8 +254,9 @@ function bestLiveLog(
   candidate: Candidate,
   compared: ComparedPartition,
   members: readonly Member[],
+  replicas = candidate.replicas,
 ): LiveLog | undefined {
-  const { view, replicas, adding } = candidate;
+  const { view, adding } = candidate;
   const settledFirst = replicas.toSorted((a, b) => Number(adding.includes(a)) - Number(adding.includes(b)));
   return bestCandidate(candidate, bestLiveLogs(view.image, compared, settledFirst, members));
 }
@@ -350,33 +322,24 @@ function replaceLeader(candidate: Candidate, state: PartitionState, follower: Me
     // An earlier release does not report its log end with the refusal.
     const isComparable = supports(candidate.view.image.brokers.get(follower.brokerId)?.features, 'current_log_ends');
     const replicas = isComparable ? candidate.replicas.filter((id) => id !== state.leader) : [follower.brokerId];
-    const best = bestLiveLog({ ...candidate, replicas }, comparedOf(candidate, state), [follower]);
+    const best = bestLiveLog(candidate, comparedOf(candidate, state), [follower], replicas);
     return best && electedUnclean(candidate, state, best);
   }
   // The ISR is never empty (R9), and the logs of ELR members are equally complete.
   return electLeader(candidate, isr.length > 0 ? { ...state, isr } : { ...state, isr: state.elr, elr: [] });
 }
 
-/**
- * A broker in maintenance mode is elected only if no other candidate exists. Below it rank a slow broker, an impaired
- * or silent broker, and a broker that is shutting down, in this order.
- */
 function bestCandidate<Choice extends Member>(candidate: Candidate, members: readonly Choice[]): Choice | undefined {
-  return [...members].sort((a, b) => reluctance(candidate, a) - reluctance(candidate, b))[0];
+  return [...members].sort((a, b) => rankOf(candidate, a) - rankOf(candidate, b))[0];
 }
 
-function slowStageOf({ view: { image }, topic, partition }: Candidate, brokerId: number): SlowStage | undefined {
-  if (confirmedReports(image.brokers).length === 0) return undefined;
-  return slowBrokers(image.brokers, replicaKey(topic.id, partition)).get(brokerId)?.stage;
+function rankOf(candidate: Candidate, { brokerId }: Member): number {
+  return standingOf(candidate.view.image, candidate, brokerId).rank;
 }
 
-function reluctance(candidate: Candidate, { brokerId }: Member): number {
-  const { view, health } = candidate;
-  if (view.stopping.has(brokerId)) return 4;
-  const stage = slowStageOf(candidate, brokerId);
-  if (stage === 'silent' || (health !== undefined && isImpairedLeader(health, brokerId))) return 3;
-  if (stage !== undefined) return 2;
-  return view.image.brokers.get(brokerId)?.inMaintenance ? 1 : 0;
+function isSlow({ view: { image }, topic, partition }: Candidate, { brokerId }: Member): boolean {
+  if (confirmedReports(image.brokers).length === 0) return false;
+  return slowBrokers(image.brokers, replicaKey(topic.id, partition)).has(brokerId);
 }
 
 /**
@@ -387,26 +350,24 @@ function reluctance(candidate: Candidate, { brokerId }: Member): number {
  * complete logs from the comparison, which would have to wait for that leader (row 66).
  */
 function remainingIsr(candidate: Candidate, state: PartitionState, leader: Member): readonly Member[] {
-  const { image, stopping } = candidate.view;
+  const { image } = candidate.view;
   const undamaged = state.isr.filter(({ brokerId }) => brokerId === leader.brokerId || !isDamaged(candidate, brokerId));
   const hasRestarted = ({ brokerId, brokerEpoch }: Member): boolean =>
     (image.brokers.get(brokerId)?.epoch ?? brokerEpoch) > brokerEpoch;
   if (undamaged.some(hasRestarted)) return undamaged;
-  const { topic, partition, replicas, adding, removing, minIsr } = candidate;
-  const set = { topicId: topic.id, partition, replicas, adding, removing, minIsr, isr: undamaged };
-  const asideId = replicaSetAside(image, set);
+  const asideId = replicaSetAside(image, { ...candidate, isr: undamaged });
   const stays = (member: Member): boolean =>
-    isAlive(image, member) && !stopping.has(member.brokerId) && member.brokerId !== asideId;
+    isAlive(image, member) && !image.brokers.get(member.brokerId)?.stopping && member.brokerId !== asideId;
   return undamaged.filter((member) => member.brokerId === leader.brokerId || stays(member));
 }
 
 /** A replica stays recorded as set aside until a rule other than its slowness would remove it from the ISR. */
 function asideBeside(candidate: Candidate, before: PartitionState, { leader, isr }: Roles): readonly Member[] {
   const { view, replicas, health } = candidate;
-  const slow = before.isr.filter(({ brokerId }) => slowStageOf(candidate, brokerId) !== undefined);
+  const slow = before.isr.filter((member) => isSlow(candidate, member));
   const aside = [...(before.aside ?? []), ...slow]
     .filter((member) => !includesMember(isr, member) && isUsable(candidate, member))
-    .filter(({ brokerId }) => replicas.includes(brokerId) && !view.stopping.has(brokerId));
+    .filter(({ brokerId }) => replicas.includes(brokerId) && !view.image.brokers.get(brokerId)?.stopping);
   if (health === undefined) return aside;
   return withoutImpaired(health, { leader, isr: [...isr, ...aside] }).filter((member) => aside.includes(member));
 }
@@ -472,12 +433,11 @@ function offline(candidate: Candidate, before: PartitionState): Decision | undef
 
 /** The leader is slow, shutting down or in maintenance mode, and another in-sync replica can take over. */
 function moveLeadership(candidate: Candidate, state: PartitionState, leader: Member): Decision | undefined {
-  const { stopping, image } = candidate.view;
-  const isLeaving = stopping.has(leader.brokerId) || image.brokers.get(leader.brokerId)?.inMaintenance;
-  if (!isLeaving && slowStageOf(candidate, leader.brokerId) === undefined) return undefined;
+  const { stopping, inMaintenance } = candidate.view.image.brokers.get(leader.brokerId) ?? {};
+  if (!stopping && !inMaintenance && !isSlow(candidate, leader)) return undefined;
   const usable = inReplicaOrder(candidate, state.isr).filter((member) => isUsable(candidate, member));
   const next = bestCandidate(candidate, usable);
-  if (next === undefined || reluctance(candidate, next) >= reluctance(candidate, leader)) return undefined;
+  if (next === undefined || rankOf(candidate, next) >= rankOf(candidate, leader)) return undefined;
   return elected(candidate, state, next, remainingIsr(candidate, state, next), 'elected');
 }
 
@@ -488,7 +448,7 @@ function replaceImpairedLeader(candidate: Candidate, state: PartitionState, lead
   const eligible = state.isr.length < minIsr ? state.elr : [];
   const successors = [...inReplicaOrder(candidate, state.isr), ...inReplicaOrder(candidate, eligible)]
     .filter((member) => isUsable(candidate, member) && health.available.includes(member.brokerId))
-    .sort((a, b) => reluctance(candidate, a) - reluctance(candidate, b));
+    .sort((a, b) => rankOf(candidate, a) - rankOf(candidate, b));
   const next = handOver(health, { leader, isr: remainingIsr(candidate, state, leader) }, successors);
   return next && elected(candidate, state, next.leader, next.isr, 'handed-over');
 }

@@ -1,14 +1,15 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { BrokerImage, TopicImage } from '../../metadata/metadata-image.ts';
+import type { BrokerImage, PartitionImage, TopicImage } from '../../metadata/metadata-image.ts';
 import { changeIsr } from '../../metadata/partition-change.ts';
 import type { Member, PartitionState } from '../../metadata/partition-state.ts';
 import { updateRegistration } from '../../metadata/registration.ts';
+import { replicaSetOf } from '../../metadata/set-aside.ts';
 import { neighboursOf } from '../../metadata/slow-brokers.ts';
 import { type SlowReport, slowStages } from '../../metadata/slow-reports.ts';
+import { standingOf } from '../../metadata/standing.ts';
 import type { ModelSession } from '../../metadata/testing/coordinator-model.ts';
 import { type BrokerRegistration, replicaKey } from '../../metadata/znode-codecs.ts';
-import { admissionOf } from '../../replication/isr-admission.ts';
 import { decide, execute, ids, lost, set, threeInSync } from './testing/planned-cluster.ts';
 
 /** One partition, which broker 1 leads. */
@@ -37,17 +38,9 @@ async function stage() {
       for (let round = 0; round < 8; round++) {
         const write = decide(cluster, { minIsr });
         await execute(cluster, write);
-        const { leader, isr, aside } = state();
-        const replicas = {
-          topicId: topic().id,
-          partition: 0,
-          replicas: [1, 2, 3],
-          adding: [],
-          removing: [],
-          isr,
-          minIsr,
-        };
-        const { excluded } = admissionOf(cluster.image, leader, replicas, aside);
+        const { leader, isr } = state();
+        const replicas = replicaSetOf(topic().id, 0, topic().partitions[0] as PartitionImage, minIsr);
+        const excluded = [1, 2, 3].filter((id) => standingOf(cluster.image, replicas, id).place === 'excluded');
         const joining = [1, 2, 3].filter((id) => joins && !ids(isr).includes(id) && !excluded.includes(id));
         if (write === undefined && joining.length === 0) return { leader, isr: ids(isr).toSorted() };
         if (joining.length > 0)

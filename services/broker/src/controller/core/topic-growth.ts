@@ -23,7 +23,9 @@ export function planGrowth(
 ): readonly (readonly WriteOperation[])[] {
   const { moves: rebalanced, drained = [] } = view.image.rebalance ?? {};
   if (topic.markedForDeletion || topic.placedByOperator || rebalanced?.has(topic.id)) return [];
-  const brokers = placedBrokers(view.image).filter(({ id }) => !view.stopping.has(id) && !drained.includes(id));
+  const brokers = placedBrokers(view.image).filter(
+    ({ id }) => !view.image.brokers.get(id)?.stopping && !drained.includes(id),
+  );
   const load = new Load(topic);
   const joined = new Set(topic.partitions.flatMap(({ state }) => state?.isr.map((member) => member.brokerId) ?? []));
   const tried = new Set(topic.partitions.flatMap(({ adding }) => adding));

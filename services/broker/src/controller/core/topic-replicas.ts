@@ -57,7 +57,7 @@ function assign(view: ClusterView, wanted: Wanted, random: Random): Replicas | R
   const { replicationFactor } = wanted;
   const live = placedBrokers(view.image);
   const drained = view.image.rebalance?.drained ?? [];
-  const staying = live.filter(({ id }) => !view.stopping.has(id) && !drained.includes(id));
+  const staying = live.filter(({ id }) => !view.image.brokers.get(id)?.stopping && !drained.includes(id));
   const leaders = staying.length > 0 ? staying : live;
   if (leaders.length === 0) return refuse('INVALID_REPLICATION_FACTOR', 'No broker is running.');
   const others = [...live.filter((broker) => !leaders.includes(broker)).map((broker) => broker.id), ...view.away];

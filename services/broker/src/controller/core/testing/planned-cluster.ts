@@ -16,10 +16,12 @@ export function viewOf(
   image: MetadataImage,
   { minIsr = 1, unclean = false, stopping = [] }: ViewOptions = {},
 ): ClusterView {
+  const marked = [...image.brokers.values()].map((one) =>
+    stopping.includes(one.id) ? { ...one, stopping: true } : one,
+  );
   return {
-    image,
+    image: stopping.length === 0 ? image : { ...image, brokers: new Map(marked.map((one) => [one.id, one])) },
     controllerEpoch: 5,
-    stopping: new Set(stopping),
     away: absentBrokers(image, 0),
     settingsOf: () => ({ minInsyncReplicas: minIsr, uncleanLeaderElection: unclean }),
   };
