@@ -44,7 +44,8 @@ export function standingOf(image: MetadataImage, set: ReplicaSet, brokerId: numb
   };
   const reason = reasons.find((each) => is[each]);
 
-  let rank = is.slow ? 2 : Number(is.maintenance);
+  // Maintenance recalls a slow replica, so writes wait for that replica whichever of the two leads.
+  let rank = (is.slow ? 1 : 0) + (is.maintenance ? 2 : 0);
   if (is.silent || cannotLead) rank = 4;
   if (is.stopping) rank = 5;
 
@@ -55,6 +56,21 @@ export function standingOf(image: MetadataImage, set: ReplicaSet, brokerId: numb
   // One report suffices, because the other reporter may be the replica that has just failed.
   const worst = currentReports(image.brokers).find((each) => each.brokerId === brokerId && concerns(each, key));
   return { rank, place: worst === undefined || worst.stage === 'silent' ? 'normal' : 'recalled', reason };
+}
+
+const faultTexts: Partial<Record<Reason, string>> = {
+  damaged: 'has a damaged or offline log',
+  silent: 'is silent, or its disk hangs',
+  impaired: 'has a failed disk or link',
+  slow: 'is slow',
+};
+
+/** The faults of the replicas on these running brokers, for the operator. `naru doctor` reads these texts. */
+export function faultsOf(image: MetadataImage, set: ReplicaSet, brokerIds: readonly number[]): string[] {
+  return brokerIds.flatMap((id) => {
+    const { reason } = standingOf(image, set, id);
+    return reason && faultTexts[reason] ? [`broker ${id} ${faultTexts[reason]}`] : [];
+  });
 }
 
 /** A replica that has left the ISR for another reason joins it once, so that the controller records it (R12). */

@@ -1,8 +1,10 @@
 import type { Logger } from '@naru/observability';
 import { type Clock, sleep, type Timers } from '@naru/runtime';
 import type { ClusterMembership } from '../metadata/membership.ts';
-import type { MetadataImage } from '../metadata/metadata-image.ts';
+import { isAlive, type MetadataImage } from '../metadata/metadata-image.ts';
 import { type MetadataPublisher, MetadataTimeoutError } from '../metadata/metadata-publisher.ts';
+import { replicaSetOf } from '../metadata/set-aside.ts';
+import { standingOf } from '../metadata/standing.ts';
 import type { AdminDependencies } from '../requests/admin/admin-dependencies.ts';
 import { electLeaders } from '../requests/admin/elect-leaders.ts';
 import { type Leadership, leadershipsOf } from './leaderships.ts';
@@ -86,14 +88,14 @@ export class MaintenanceMode {
   }
 }
 
-/** The partitions that have another leader although this broker is their preferred replica and is in sync. */
+/** The partitions that have another leader although a preferred election would choose this broker. */
 function electable(image: MetadataImage, brokerId: number): { topic: string; partition: number }[] {
-  const epoch = image.brokers.get(brokerId)?.epoch;
   return [...image.topics.values()].flatMap((topic) =>
-    topic.partitions.flatMap(({ replicas, state }, partition) => {
-      if (topic.markedForDeletion || replicas[0] !== brokerId || state === undefined) return [];
-      const isInSync = state.isr.some((member) => member.brokerId === brokerId && member.brokerEpoch === epoch);
-      return isInSync && state.leader !== brokerId ? [{ topic: topic.name, partition }] : [];
+    topic.partitions.flatMap((each, partition) => {
+      if (topic.markedForDeletion || each.replicas[0] !== brokerId || each.state?.leader === brokerId) return [];
+      const set = replicaSetOf(topic.id, partition, each);
+      const isInSync = set.isr.some((member) => member.brokerId === brokerId && isAlive(image, member));
+      return isInSync && standingOf(image, set, brokerId).rank === 0 ? [{ topic: topic.name, partition }] : [];
     }),
   );
 }

@@ -1,5 +1,7 @@
 import { groupBy } from '@naru/runtime';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
+import type { ReplicaSet } from '../metadata/set-aside.ts';
+import { faultsOf } from '../metadata/standing.ts';
 
 /** A note about one partition for the operator. */
 export interface PartitionNote {
@@ -21,15 +23,15 @@ export function linesOf(notes: readonly PartitionNote[]): readonly string[] {
 }
 
 /** Describes the events that must occur before the replicas on these brokers are in sync. */
-export function waitsFor({ brokers }: MetadataImage, missing: readonly number[]): string {
-  const runs = (id: number): boolean => brokers.get(id)?.stopping === false;
+export function waitsFor(image: MetadataImage, set: ReplicaSet, missing: readonly number[]): string {
+  const runs = (id: number): boolean => image.brokers.get(id)?.stopping === false;
   const away = missing.filter((id) => !runs(id));
   const behind = missing.filter(runs);
   const texts = [
     ...(away.length > 0 ? [`${brokersText(away)} to start`] : []),
     ...(behind.length > 0 ? [`${brokersText(behind)} to catch up`] : []),
   ];
-  return `waiting for ${texts.join(' and for ')}`;
+  return [`waiting for ${texts.join(' and for ')}`, ...faultsOf(image, set, behind)].join('; ');
 }
 
 export function brokersText(ids: readonly number[]): string {

@@ -3,7 +3,9 @@ import type { Timer, Timers } from '@naru/runtime';
 import type { ClusterMembership } from '../metadata/membership.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { type MetadataPublisher, MetadataTimeoutError } from '../metadata/metadata-publisher.ts';
+import { replicaSetOf } from '../metadata/set-aside.ts';
 import { confirmedReports } from '../metadata/slow-brokers.ts';
+import { standingOf } from '../metadata/standing.ts';
 
 /** How long a restart is expected after its last announcement. */
 const announcedMs = 60_000;
@@ -53,10 +55,13 @@ export class Recall {
 
   #isComplete(image: MetadataImage): boolean {
     return this.#recallable(image).every((id) =>
-      [...image.topics.values()].every(({ partitions }) =>
-        partitions.every(({ replicas, state }) => {
+      [...image.topics.values()].every((topic) =>
+        topic.partitions.every((partition, index) => {
+          const { replicas, state } = partition;
           const isShared = replicas.includes(id) && replicas.includes(this.#options.brokerId);
-          return !isShared || state?.isr.some(({ brokerId }) => brokerId === id);
+          if (!isShared || state?.isr.some(({ brokerId }) => brokerId === id)) return true;
+          // A recall does not help a replica that has a more serious fault.
+          return standingOf(image, replicaSetOf(topic.id, index, partition), id).reason !== 'slow';
         }),
       ),
     );

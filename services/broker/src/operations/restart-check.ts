@@ -1,7 +1,8 @@
 import type { RestartScope } from '@naru/http';
 import { hostsOf } from '../metadata/hosts.ts';
-import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts';
-import type { Member } from '../metadata/partition-state.ts';
+import { isAlive, type MetadataImage, type TopicImage } from '../metadata/metadata-image.ts';
+import { type ReplicaSet, replicaSetOf } from '../metadata/set-aside.ts';
+import { standingOf } from '../metadata/standing.ts';
 import { linesOf, type PartitionNote, waitsFor } from './partition-notes.ts';
 
 /** The inputs to the check other than the metadata. */
@@ -56,14 +57,12 @@ function checkOutage(view: RestartView, outage: Outage): RestartVerdict {
   return { canRestart: reasons.length === 0, reasons, warnings };
 }
 
-function* partitionsOn(
-  { image }: RestartView,
-  { ids }: Outage,
-): Iterable<readonly [string, TopicImage, PartitionImage]> {
+function* partitionsOn({ image }: RestartView, { ids }: Outage): Iterable<readonly [string, TopicImage, ReplicaSet]> {
   for (const topic of image.topics.values()) {
     if (topic.markedForDeletion) continue;
     for (const [index, partition] of topic.partitions.entries()) {
-      if (partition.replicas.some((id) => ids.includes(id))) yield [`${topic.name}-${index}`, topic, partition];
+      if (partition.replicas.some((id) => ids.includes(id)))
+        yield [`${topic.name}-${index}`, topic, replicaSetOf(topic.id, index, partition)];
     }
   }
 }
@@ -72,28 +71,22 @@ function* partitionsOn(
  * Enough other replicas must be in sync. If the partition has too few replicas, all of them must be in sync, after
  * which further waiting would not help.
  */
-function check(
-  { image }: RestartView,
-  outage: Outage,
-  name: string,
-  minIsr: number,
-  partition: PartitionImage,
-): Finding[] {
-  const { replicas, state } = partition;
+function check({ image }: RestartView, outage: Outage, name: string, minIsr: number, partition: ReplicaSet): Finding[] {
+  const { replicas, isr } = partition;
   const others = replicas.filter((id) => !outage.ids.includes(id));
   if (others.length < Math.min(minIsr, replicas.length - 1)) {
     const text = `${replicas.length - others.length} of ${replicas.length} replicas are on this host`;
     return [{ name, kind: 'blocks', text: `${text}: restart its brokers one at a time, or run naru rebalance` }];
   }
-  const remains = ({ brokerId, brokerEpoch }: Member): boolean => {
-    const broker = image.brokers.get(brokerId);
-    return others.includes(brokerId) && broker?.epoch === brokerEpoch && !broker.stopping;
-  };
-  const inSync = (state?.isr ?? []).filter(remains).map((member) => member.brokerId);
+  // A silent replica stays in an ISR that cannot do without it, but cannot stand in for this broker.
+  const remains = (id: number): boolean =>
+    !['stopping', 'silent'].includes(standingOf(image, partition, id).reason ?? '');
+  const inSync = others.filter((id) => isr.some((one) => one.brokerId === id && isAlive(image, one)) && remains(id));
   if (inSync.length < Math.min(minIsr, others.length)) {
     const missing = others.filter((id) => !inSync.includes(id));
     const text = `besides ${outage.name}, ${inSync.length} of ${others.length} replicas are in sync`;
-    return [{ name, kind: 'blocks', text: `${text}, min.insync.replicas is ${minIsr}: ${waitsFor(image, missing)}` }];
+    const waits = waitsFor(image, partition, missing);
+    return [{ name, kind: 'blocks', text: `${text}, min.insync.replicas is ${minIsr}: ${waits}` }];
   }
   return replicas.length > minIsr ? [] : [{ name, kind: 'stops', text: unprotected(outage, replicas.length, minIsr) }];
 }

@@ -83,10 +83,13 @@ test.each([
   [[1, 2, 3], /^start broker 4,/],
   [[1, 2, 4], /^broker 3 is running, but is set aside as slow/],
   [[1, 3, 4], /^broker 2 is running: wait/],
+  [[2, 3, 4], /^broker 1 has a failed disk or link: /],
   [[1, 2], /^broker 3 .* slow.*; start broker 4,/],
 ])('with the ISR %j, only a broker that does not run is to be started', (isr, remedy) => {
   const slow = { name: 'broker-slow', text: 'broker 3 on b3 syncs slowly' } as NodeReport['conditions'][number];
-  const { brokers } = three((id) => (id === 1 ? { reports: [{ node: 'broker 1', conditions: [slow] }] } : {}));
+  const text = 'replicas of t-0 are not in sync; broker 3 is slow; broker 1 has a failed disk or link';
+  const conditions = [slow, { name: 'under-replicated', text } as typeof slow];
+  const { brokers } = three((id) => (id === 1 ? { reports: [{ node: 'broker 1', conditions }] } : {}));
   const cluster = { clusterId: 'c', controller: 1, brokers };
   expect(findingsOf({ cluster, brokers, topics: [topic('t', [1, 2, 3, 4], { isr })] })[0]?.remedy).toMatch(remedy);
 });

@@ -135,9 +135,12 @@ function unusedCompression(topics: readonly TopicView[], brokers: readonly Broke
 
 function remedyForMissing(missing: readonly number[], brokers: readonly BrokerView[]): string {
   const conditions = brokers.flatMap(({ reports }) => reports.flatMap((report) => report.conditions));
+  const faults = conditions.flatMap(({ name, text }) => (name === 'under-replicated' ? text.split('; ') : []));
   const remedyOf = (id: number): string => {
     if (!brokers.some((broker) => broker.id === id && broker.unreachable === undefined))
       return 'start broker IDS, or wait until it has caught up';
+    const fault = faults.find((text) => text.startsWith(`broker ${id} has `));
+    if (fault !== undefined) return `${fault}: its conditions and its log name the cause`;
     return conditions.some(({ name, text }) => name === 'broker-slow' && text.includes(`broker ${id} on `))
       ? 'broker IDS is running, but is set aside as slow: repair its host (docs/operations/slow-hosts.md)'
       : 'broker IDS is running: wait until it has caught up, or look for the cause in its log';

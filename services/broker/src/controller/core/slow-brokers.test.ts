@@ -157,8 +157,10 @@ test('after any reports the roles come to rest, and slowness alone leaves two co
     reports,
     fc.array(fc.tuple(id, id, fault), { maxLength: 2 }),
     id,
-    async (slow, failed, minIsr) => {
+    fc.array(id, { maxLength: 2 }),
+    async (slow, failed, minIsr, maintained) => {
       const { report, register, settle } = await stage();
+      for (const brokerId of maintained) await register(brokerId, { inMaintenance: true });
       for (const [by, about, stage] of slow) {
         await report(by, about, { stage });
         expect((await settle(minIsr)).isr.length).toBeGreaterThanOrEqual(Math.max(2, minIsr));
@@ -170,7 +172,7 @@ test('after any reports the roles come to rest, and slowness alone leaves two co
       }
     },
   );
-  await fc.assert(property, { seed: 111, numRuns: 150 });
+  await fc.assert(property, { seed: 111, numRuns: 300 });
 });
 
 test.each([3, 9, 10, 50])('each of %i brokers is probed by those that it probes, and by at most eight', (count) => {

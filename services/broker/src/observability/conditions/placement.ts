@@ -4,6 +4,8 @@ import { isMoving, targetOf } from '../../controller/core/reassignment.ts';
 import { obstacleOf, type TrackedMove, trackMoves } from '../../controller/core/rebalance-status.ts';
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/metadata-image.ts';
 import { noLeader } from '../../metadata/partition-state.ts';
+import { replicaSetOf } from '../../metadata/set-aside.ts';
+import { faultsOf } from '../../metadata/standing.ts';
 import { isUnderReplicated } from '../metrics/partition-metrics.ts';
 import { list, shown } from './condition-text.ts';
 
@@ -40,7 +42,17 @@ export function underReplicated(metadata: MetadataImage): string | undefined {
     metadata,
     (image) => (image.state?.leader ?? noLeader) !== noLeader && isUnderReplicated(image),
   );
-  return found.length === 0 ? undefined : `replicas of ${namesOf(found)} are not in sync`;
+  if (found.length === 0) return undefined;
+  // A fault concerns a whole broker or directory, so a sample finds it.
+  const faults = found.slice(0, 1_000).flatMap(({ topic, partition, image }) => {
+    const set = replicaSetOf(topic.id, partition, image);
+    return faultsOf(
+      metadata,
+      set,
+      set.replicas.filter((id) => !set.isr.some(({ brokerId }) => brokerId === id)),
+    );
+  });
+  return [`replicas of ${namesOf(found)} are not in sync`, ...new Set(faults)].join('; ');
 }
 
 /** Uses the rule of the SDK's planner, so that `naru rebalance` repairs exactly these partitions. */
