@@ -95,6 +95,7 @@ const system = [
   'services/broker/src/main.test.ts',
   'services/coordinator/src/main.test.ts',
   'tests/manual/quick-start.test.ts',
+  'tests/processes/interrupted-runs.test.ts',
 ];
 
 /** The shorter files among those that need no other program than PostgreSQL. */

@@ -128,15 +128,15 @@ function trickle(
  * the last copies are in the order of sending.
  */
 function expectDelivered(
-  log: ScriptedLog,
+  { values }: ScriptedLog,
   sent: readonly string[],
   results: readonly PromiseSettledResult<RecordMetadata>[],
 ): void {
   for (const [i, result] of results.entries()) {
     if (result.status === 'rejected') throw result.reason;
-    expect(log.values[Number(result.value.offset)], `C1: the record at the offset of ${sent[i]}`).toBe(sent[i]);
+    expect(values[Number(result.value.offset)], `C1: the record at the offset of ${sent[i]}`).toBe(sent[i]);
   }
-  const lastCopies = sent.map((value) => log.values.lastIndexOf(value));
+  const lastCopies = sent.map((value) => values.lastIndexOf(value));
   expect(lastCopies, 'C5').toEqual([...lastCopies].sort((a, b) => a - b));
 }
 
