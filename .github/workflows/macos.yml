@@ -9,11 +9,11 @@ permissions:
 
 jobs:
   run:
-    runs-on: macos-latest
+    runs-on: macos-26
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
         with:
           node-version: 20
       - run: npm install --no-save --no-audit --no-fund

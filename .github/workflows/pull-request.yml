@@ -37,7 +37,7 @@ jobs:
       mode: pull-request
       stage: ${{ matrix.stage }}
 
-  # The slow tests, kept seeds and mutants of the changed parts.
+  # The slow tests and mutants of the changed parts.
   changes:
     if: github.event_name == 'pull_request'
     uses: ./.github/workflows/stage.yml

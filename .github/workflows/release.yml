@@ -14,6 +14,11 @@ jobs:
     with:
       mode: release
 
+  explore:
+    uses: ./.github/workflows/stage.yml
+    with:
+      mode: explore --minutes 120
+
   macos:
     uses: ./.github/workflows/macos.yml
 
@@ -23,20 +28,21 @@ jobs:
       parts: kubernetes-install
 
   release:
-    needs: [gate, macos, kubernetes]
-    runs-on: ubuntu-latest
+    needs: [gate, explore, macos, kubernetes]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
         with:
           node-version: 24
       - name: Check that the tag names the version of the packages
         run: test "$GITHUB_REF_NAME" = "v$(node -p "require('./package.json').version")"
       - run: npm ci
       - run: npm run release
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: release
           path: release/

@@ -14,8 +14,9 @@ const onEveryMachine: Skips = {
   'PostgreSQL has this timeout from version 17': /migrations\.test\.ts > .*\b1[0-6]\b.*transaction_timeout$/,
   'PostgreSQL publishes these columns from version 18':
     /migrations\.test\.ts > .*\b1[0-7]\b.*can have generated columns/,
-  'the test needs the enum types of PostgreSQL':
-    /sql-repairs\.slow\.test\.ts > copies in '(?!PostgreSQL).*the constraints that only the copy still has$/,
+  'the test needs the enum types, publications or roles of PostgreSQL':
+    /sql-(repairs|own-tables)\S+ > [^>]* in '(?!PostgreSQL).*(copy still has|would be published|may not take locks)$/,
+  'SQLite has one writer and no privileges': /sql-fencing\S+ > fencing in 'SQLite'.*(stands still|missing privilege)/,
   'the workflow kind.yml runs the scenarios on such machines': / > kubernetes-\S+ > without cgroup v1$/,
   'Debian provides neither of them': /^deploy > aws-hosts > (Amazon Linux|Grafana)$/,
 };
@@ -28,6 +29,7 @@ const unlessStrict: Skips = {
     / > tests\/(compatibility\/|processes\/(rolling-upgrade|shared-hosts|foreign-files))/,
   'faults need the permission to mount and to create namespaces':
     /^(\w+-)?chaos > | > tests\/(chaos\/|processes\/(developer-machine|handover|resource-limits|waiting))/,
+  'a container may not create control groups': /\/(memory-limits\S+ > |interrupted-runs\S+ > namespaces)/,
   'a container may lack IPv6': /\/bind\.test\.ts > with IPv6/,
   'a sandbox may lack /dev/full': /\/(log-output|disk)\.system\.test\.ts > .*(full|space)/,
   'these parts need downloads, namespaces, IPv6 or loop devices':
