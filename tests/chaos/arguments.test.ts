@@ -19,7 +19,7 @@ describe('arguments of npm run chaos', () => {
   test('every cell runs once by default, and --short runs a fixed selection, both without a time limit', () => {
     const once = { runs: 'once', limitMs: Number.POSITIVE_INFINITY };
     expect(parse('')).toMatchObject({ ...once, cells });
-    expect(parse('--short')).toMatchObject(once);
+    expect(parse('--short')).toMatchObject({ ...once, seed: 1 });
     expect(names('--short')).toEqual(shortCells);
   });
 

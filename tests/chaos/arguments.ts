@@ -27,7 +27,7 @@ Runs every cell once, unless --short, --cell, --profile, --minutes, --once or --
   --shard 2/4          run only every fourth of the selected cells, starting with the second
   --network KIND       namespaces or proxies (default: namespaces if the host permits them)
   --fault-seconds N    duration of a fault (default 6)
-  --seed N             seed for the random choices of the faults (default: from the clock)
+  --seed N             seed for the random choices of the faults (default: 1 with --short, otherwise from the clock)
   --mutant NAME        run the nodes with a mutant of the code (npm run sim:mutants -- --list)
   --streams JSON       options for the application of the cells streams/…, such as {"numStandbyReplicas":2}
   --out DIRECTORY      directory for the report and the files of failed runs (default: naru-chaos in the temporary
@@ -95,6 +95,8 @@ export function parseArguments(argv: readonly string[]): Command {
   const minutes = positiveNumber('minutes', values.minutes ?? minutesDefault[profile ?? 'smoke']);
   const runs = values.runs === undefined ? Number.POSITIVE_INFINITY : wholeNumber('runs', values.runs, 1);
   const isOnce = values.once || values.short || isEverything;
+  // With this seed, the storm begins by killing a member and then the group's coordinator.
+  const seed = values.seed ?? (values.short ? '1' : undefined);
   const isCounted = isOnce || values.runs !== undefined;
   return {
     kind: 'run',
@@ -104,7 +106,7 @@ export function parseArguments(argv: readonly string[]): Command {
     limitMs: isCounted && values.minutes === undefined ? Number.POSITIVE_INFINITY : minutes * 60_000,
     network: oneOf('network', values.network, ['namespaces', 'proxies']),
     faultMs: 1_000 * positiveNumber('fault-seconds', values['fault-seconds']),
-    seed: values.seed === undefined ? undefined : wholeNumber('seed', values.seed, 0),
+    seed: seed === undefined ? undefined : wholeNumber('seed', seed, 0),
     mutant: values.mutant === undefined ? undefined : mutantNamed(values.mutant),
     directory: values.out === undefined ? undefined : resolve(values.out),
   };
