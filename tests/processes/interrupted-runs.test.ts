@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { DiskImage } from '../chaos/cluster/disk-image.ts';
 import { readProcessFile, statusOf } from '../harness/guardian/process-table.ts';
+import { removeTree } from '../harness/guardian/remove-tree.ts';
 import { MemoryGroup } from '../harness/memory/memory-group.ts';
 
 interface Run {
@@ -127,4 +128,17 @@ test('namespaces, mounts, loop devices and control groups are removed, but not w
   await expectNoRemains(run);
   await expect.poll(loopDevices).not.toContain(run.system);
   expect(readdirSync(foreign)).toEqual(['file']);
+});
+
+// The names of network namespaces are such mounts on a host with systemd.
+test('namespaces are removed if propagation has doubled their mounts', ({ skip }) => {
+  skip(!DiskImage.isAvailable('ext4'), 'needs mounts');
+  const cwd = mkdtempSync(join(tmpdir(), 'shared-'));
+  const script = `
+    mkdir run; mount -t tmpfs --make-shared naru run; mkdir run/netns; mount --bind run/netns run/netns
+    mkdir run/netns/a; mount -t tmpfs naru run/netns/a`;
+  execFileSync('sh', ['-ec', script], { cwd });
+  removeTree(join(cwd, 'run/netns/a'));
+  expect(readdirSync(join(cwd, 'run/netns'))).toEqual([]);
+  removeTree(cwd);
 });

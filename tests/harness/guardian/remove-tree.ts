@@ -7,9 +7,11 @@ import { readProcessFile } from './process-table.ts';
 export function removeTree(path: string): void {
   if (!existsSync(path)) return;
   const root = join(realpathSync(dirname(path)), basename(path));
+  // One unmount can propagate to other entries, so the table is read again after each.
+  const newestMount = (): string | undefined => mountPoints().findLast((mount) => `${mount}/`.startsWith(`${root}/`));
   // The kernel releases a loop device or a network namespace with its last mount.
-  for (const mount of mountPoints().toReversed())
-    if (`${mount}/`.startsWith(`${root}/`)) execFileSync('umount', ['--lazy', mount], { stdio: 'pipe' });
+  for (let mount = newestMount(); mount !== undefined; mount = newestMount())
+    execFileSync('umount', ['--lazy', mount], { stdio: 'pipe' });
   if (root.startsWith('/sys/fs/cgroup/')) removeControlGroup(root);
   else rmSync(root, { recursive: true, force: true });
 }
