@@ -20,26 +20,36 @@ export function writeDeclarations(
   dist: string,
   manifest: Manifest,
 ): void {
-  const emitted = mkdtempSync(join(root, 'node_modules', '.declarations-'));
-  try {
-    emit(service, emitted);
-    const reach = new Reach(emitted, manifest);
-    const entries = Object.entries(sources).map(([subpath, source]) => {
-      return { name: bundleName(subpath), source: join(relative(root, service), source) };
-    });
-    for (const { source } of entries) reach.everythingOf(source);
-    const files = [...reach.written()];
-    for (const { folder, extension, type } of kinds) {
-      for (const [source, text] of files) write(join(dist, folder, declarationOf(source)), text);
-      write(join(dist, folder, 'package.json'), `{ "type": "${type}" }\n`);
-      for (const { name, source } of entries) {
-        const declarations = `./${join(folder, source).replace(/\.ts$/, '.js')}`;
-        write(join(dist, `${name}${extension}`), `${environment}export * from '${declarations}';\n`);
-      }
+  const reach = new Reach(emittedDeclarations(), manifest);
+  const entries = Object.entries(sources).map(([subpath, source]) => {
+    return { name: bundleName(subpath), source: join(relative(root, service), source) };
+  });
+  for (const { source } of entries) reach.everythingOf(source);
+  const files = [...reach.written()];
+  for (const { folder, extension, type } of kinds) {
+    for (const [source, text] of files) write(join(dist, folder, declarationOf(source)), text);
+    write(join(dist, folder, 'package.json'), `{ "type": "${type}" }\n`);
+    for (const { name, source } of entries) {
+      const declarations = `./${join(folder, source).replace(/\.ts$/, '.js')}`;
+      write(join(dist, `${name}${extension}`), `${environment}export * from '${declarations}';\n`);
     }
-  } finally {
-    rmSync(emitted, { recursive: true });
   }
+}
+
+let emitted = process.env.NARU_DECLARATIONS;
+
+/**
+ * Returns the folder with the compiler's output, which is the same for all packages. A caller that packs several of
+ * them from the same sources names a new folder in `NARU_DECLARATIONS`, so that the compiler runs only once.
+ */
+function emittedDeclarations(): string {
+  if (emitted === undefined) {
+    const parent = mkdtempSync(join(root, 'node_modules', '.declarations-'));
+    process.once('exit', () => rmSync(parent, { recursive: true }));
+    emitted = join(parent, 'emitted');
+  }
+  if (!existsSync(emitted)) emit(emitted);
+  return emitted;
 }
 
 const kinds = [
@@ -63,16 +73,18 @@ function write(path: string, text: string): void {
 const undeclarable = /: error TS4\d{3}: /;
 
 /**
- * Runs the compiler with the service's `tsconfig.published.json`. That file lists the sources of all workspace packages
- * that the service uses, because the compiler writes no declarations for files that it reaches only through a package
- * name. Its `lib` matches the oldest Node in `engines`. `npm run check` checks the same sources against that `lib`, so
- * the types are not checked again here.
+ * Runs the compiler. Its project lists the sources of all workspace packages that the libraries use, because it writes
+ * no declarations for files that it reaches only through a package name. The `lib` matches the oldest Node in
+ * `engines`. `npm run check` checks the same sources against that `lib`, so the types are not checked again here.
  */
-function emit(service: string, outDir: string): void {
+function emit(outDir: string): void {
   const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
-  const project = join(service, 'tsconfig.published.json');
+  const project = join(root, 'services/testing/tsconfig.published.json');
   const emission = [
     '--noCheck',
+    // Each further checker would infer the same types again.
+    '--checkers',
+    '1',
     '--noEmit',
     'false',
     '--declaration',

@@ -1,19 +1,18 @@
 import { copyFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PostgresServer } from '../connect/database/postgres-server.ts';
-import { pack, packNaru, pinnedNode, root, runOrThrow } from '../package/packed.ts';
+import { pack, pinnedNode, root, runOrThrow } from '../package/packed.ts';
 import { extract, recorded } from './archives.ts';
 import type { RestoredCluster } from './restored-cluster.ts';
 
-const services = ['client', 'schema-registry', 'streams', 'testing'];
+const names = ['naru', 'client', 'schema-registry', 'streams', 'testing'];
 
 /** Creates a project that has today's published packages, and the libraries of the checkout. Returns its path. */
 export async function installPackages(directory: string): Promise<string> {
   const project = join(directory, 'project');
   await symlink(join(root, 'node_modules'), join(directory, 'node_modules'));
-  for (const [i, tarball] of (await pack(services, directory)).entries())
-    await extract(tarball, join(project, `node_modules/@naru/${services[i]}`));
-  await extract(await packNaru(directory), join(project, 'node_modules/naru'));
+  for (const [i, tarball] of (await pack(names, directory)).entries())
+    await extract(tarball, join(project, 'node_modules', names[i] === 'naru' ? 'naru' : `@naru/${names[i]}`));
   await writeFile(join(project, 'package.json'), '{"type":"module"}');
   return project;
 }

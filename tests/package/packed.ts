@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { copyFile, cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -13,13 +13,14 @@ interface Place {
   /** Directory of the `node` that the program and its child processes must use. */
   readonly path?: string;
   readonly timeoutMs?: number;
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 /** Runs a program until it exits. Does not throw if its exit status is not 0. */
 export function run(program: string, argv: readonly string[], place: string | Place): Promise<Output> {
-  const { cwd, path, timeoutMs = 120_000 } = typeof place === 'string' ? { cwd: place } : place;
-  const env = path === undefined ? undefined : { PATH: `${path}${delimiter}${process.env.PATH}` };
-  return runProgram(program, argv, { cwd, env, timeoutMs });
+  const { cwd, path, env, timeoutMs = 120_000 } = typeof place === 'string' ? { cwd: place } : place;
+  const ofPath = path === undefined ? undefined : { PATH: `${path}${delimiter}${process.env.PATH}` };
+  return runProgram(program, argv, { cwd, env: { ...env, ...ofPath }, timeoutMs });
 }
 
 export async function runOrThrow(program: string, argv: readonly string[], place: string | Place): Promise<string> {
@@ -45,7 +46,7 @@ export async function copyRepository(into: string): Promise<void> {
   const files = repositoryFiles(root, copied).filter((file) => !file.endsWith('.test.ts'));
   for (const directory of new Set(files.map((file) => dirname(file))))
     await mkdir(join(into, directory), { recursive: true });
-  await Promise.all(files.map((file) => cp(join(root, file), join(into, file))));
+  await Promise.all(files.map((file) => copyFile(join(root, file), join(into, file))));
 }
 
 const copied = [
@@ -67,20 +68,22 @@ const copied = [
   'scripts',
 ];
 
-/** Packs services like `npm pack -w`. Returns the tarballs in the same order. */
-export function pack(services: readonly string[], into: string): Promise<string[]> {
+/** Packs services like `npm pack -w`, and `naru` like `npm pack`. Returns the tarballs in the same order. */
+export function pack(names: readonly string[], into: string): Promise<string[]> {
   // One at a time: while npm packs a workspace, the other workspaces cannot import its sources.
-  return inCopy((copy) => Array.fromAsync(services, (service) => packIn(copy, into, ['-w', `services/${service}`])));
+  return inCopy((copy) => Array.fromAsync(names, (name) => packIn(copy, into, name)));
 }
 
-/** Packs the repository itself, the package `naru`, like `npm pack`. */
+/** Packs the repository itself, the package `naru`. */
 export function packNaru(into: string): Promise<string> {
-  return inCopy((copy) => packIn(copy, into, []));
+  return inCopy((copy) => packIn(copy, into, 'naru'));
 }
 
-async function packIn(copy: string, into: string, argv: readonly string[]): Promise<string> {
+async function packIn(copy: string, into: string, name: string): Promise<string> {
+  const argv = name === 'naru' ? [] : ['-w', `services/${name}`];
   const printed = await runOrThrow('npm', ['pack', ...argv, '--json', '--pack-destination', into], {
     cwd: copy,
+    env: { NARU_DECLARATIONS: join(copy, 'node_modules/.declarations') },
     timeoutMs: 400_000,
   });
   return join(into, /[\w.-]+\.tgz/.exec(printed)?.[0] as string);
