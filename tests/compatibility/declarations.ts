@@ -11,6 +11,12 @@ const classes = /^(?:export )?declare (?:abstract )?class (?:\w+Calls\b|(\w+)).*
 const privateMembers = /^\s*(?:#private|private .*);$/gm;
 const members = /^ {4}(?!constructor)(?:readonly )?(\w+)(?=[(<:])/gm;
 
+/**
+ * The generic classes of Streams return each other, and the compiler would follow every chain of calls, through
+ * millions of types. The released methods therefore refer to today's classes, and each class is compared by itself.
+ */
+const chainedClasses = /(?<!class )\b\w*K(?:Grouped)?(?:Stream|Table)(?=<)/g;
+
 const compilerOptions = {
   noEmit: true,
   strict: true,
@@ -39,11 +45,13 @@ export function entriesIn(folder: string): Entries {
 export function compareDeclarations(project: string, folder: string, entries: Entries): Promise<Output> {
   const released = join(folder, 'released');
   const releasedClasses = new Map<string, string>();
+  const chained = new Set<string>();
   // Private members would make classes nominal. Only the public members must be compatible.
   copyDeclarations(released, released, (text, name) => {
     if (name === 'Admin' || text.match(privateMembers))
       releasedClasses.set(name, `${releasedClasses.get(name) ?? ''}${text}`);
-    return text.replaceAll(privateMembers, '');
+    for (const each of text.match(chainedClasses) ?? []) chained.add(each);
+    return text.replaceAll(privateMembers, '').replaceAll(chainedClasses, `import('${folder}/check.js').streams.$&`);
   });
   copyDeclarations(project, folder, (text, name) =>
     withOptionalAdditions(text, releasedClasses.get(name) ?? text).replaceAll(privateMembers, ''),
@@ -51,15 +59,18 @@ export function compareDeclarations(project: string, folder: string, entries: En
   const statements = Object.entries(entries).flatMap(([name, file], i) => [
     `import * as current${i} from '${name}';`,
     `import * as released${i} from './released/${file.replace(/\.d\.ts$/, '.js')}';`,
-    // The generic types of Streams are slow to compare, and `naru/streams` is built from the same sources.
+    // `naru/streams` is built from the same sources.
     name === '@naru/streams'
       ? `export const entry${i}: Record<keyof typeof released${i}, unknown> = current${i};`
       : `export const entry${i}: typeof released${i} = current${i};`,
+    ...(name === 'naru/streams' ? [...chained] : []).map(
+      (type) => `export const as${type} = <K, V>(it: current${i}.${type}<K, V>): released${i}.${type}<K, V> => it;`,
+    ),
     `export type { ${exportedTypes(join(released, file)).map((type) => `${type} as ${type}_${i}`)} } from '${name}';`,
   ]);
-  writeFileSync(join(folder, 'check.ts'), statements.join('\n'));
+  writeFileSync(join(folder, 'check.ts'), [...statements, "export * as streams from 'naru/streams';"].join('\n'));
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['check.ts'] }));
-  return run(join(root, 'node_modules/.bin/tsc'), ['-p', '.'], { cwd: folder, timeoutMs: 300_000 });
+  return run(join(root, 'node_modules/.bin/tsc'), ['-p', '.', '--singleThreaded'], { cwd: folder, timeoutMs: 300_000 });
 }
 
 function copyDeclarations(from: string, to: string, changeClass: (text: string, name: string) => string): void {

@@ -1,11 +1,14 @@
-import { copyFile, glob } from 'node:fs/promises';
+// These tests share today's packages, which take long to build. The suites run at the same time, because the
+// clusters often wait.
+import { copyFile, glob, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PostgresServer } from '../connect/database/postgres-server.ts';
 import { ifAvailable, Unavailable } from '../harness/installed.ts';
 import { pinnedNode, root, run, runOrThrow } from '../package/packed.ts';
 import { extract, recorded, recordedLines, type TemporaryDirectory, temporaryDirectory } from './archives.ts';
 import { compareDeclarations, type Entries, entriesIn } from './declarations.ts';
+import { checkExamples, checkTestClusterExamples, extractExamples } from './examples.ts';
 import { installPackages, runProgram } from './packages.ts';
 import { releases } from './releases.ts';
 import { programFlags, type RestoredCluster, restoreCluster } from './restored-cluster.ts';
@@ -35,22 +38,48 @@ const earlyEntries: Readonly<Record<string, Entries>> = {
     '@naru/testing': 'testing/types/services/testing/src/index.d.ts',
   },
   '0.2.0': entriesOfNaru('opentelemetry', 'streams'),
-  // The generic types of Streams are slow to compare, and those of 0.4.0 include these.
-  '0.3.0': entriesOfNaru('opentelemetry', 'connect', 'schema-registry'),
+  '0.3.0': entriesOfNaru('opentelemetry', 'streams', 'connect', 'schema-registry'),
 };
 
-test.each(Object.keys(releases))(
-  "today's exports are assignable to the types of release %s",
-  async (version) => {
-    const folder = join(directory.path, version);
+describe.concurrent('types', () => {
+  test.sequential.each(Object.keys(releases))(
+    "today's exports are assignable to the types of release %s",
+    async (version) => {
+      const folder = join(directory.path, version);
+      const released = join(folder, 'released');
+      await extract(recorded(`${version}/${version === '0.1.0' ? 'declarations' : 'contracts'}.tar.gz`), released);
+      const entries = earlyEntries[version] ?? entriesIn(released);
+      expect(entries).not.toEqual({});
+      expect(await compareDeclarations(project, folder, entries)).toMatchObject({ status: 0, stdout: '' });
+    },
+    400_000,
+  );
+
+  test.sequential('the comparison finds a changed type in a chain of Streams', async () => {
+    const folder = join(directory.path, 'changed');
     const released = join(folder, 'released');
-    await extract(recorded(`${version}/${version === '0.1.0' ? 'declarations' : 'contracts'}.tar.gz`), released);
-    const entries = earlyEntries[version] ?? entriesIn(released);
-    expect(entries).not.toEqual({});
-    expect(await compareDeclarations(project, folder, entries)).toMatchObject({ status: 0, stdout: '' });
-  },
-  400_000,
-);
+    await extract(recorded('0.7.0/contracts.tar.gz'), released);
+    const file = join(released, 'node_modules/naru/dist/client/types/services/streams/src/dsl/streams.d.ts');
+    const changed = (await readFile(file, 'utf8'))
+      .replace('): KStream<K, V | null>', '): KStream<K, V>')
+      .replace('): KTable<Windowed<K>, bigint>', '): KTable<Windowed<K>, number>')
+      .replace('RowAggregators<V, V>', 'RowAggregators<K, V>');
+    await writeFile(file, changed);
+    const { stdout } = await compareDeclarations(project, folder, entriesIn(released));
+    for (const method of ['toStream', 'count', 'reduce']) expect(stdout).toContain(`'${method}`);
+  });
+});
+
+describe.concurrent('examples', { timeout: 300_000 }, () => {
+  const examples = (): string => join(project, 'examples');
+  beforeAll(() => extractExamples(examples()));
+
+  test.sequential.each(Object.keys(releases))('the examples of release %s give their results', (version) =>
+    checkExamples(examples(), version),
+  );
+
+  test.sequential('the examples of the test cluster pass', () => checkTestClusterExamples(examples()));
+});
 
 /** The settings with which the data of release 0.2.0 was written, and no wait for further members of a group. */
 const overrides = [
@@ -63,84 +92,93 @@ const overrides = [
 
 const routes = ['metrics', 'livez', 'readyz', 'startupz', 'v1/can-restart', 'v1/maintenance', 'v1/log-level'];
 
-test('a program of release 0.2.0 continues with its data; users, ACLs, quotas and HTTP routes remain', async () => {
-  const data = join(directory.path, 'data');
-  await extract(recorded('0.2.0/data.tar.gz'), data);
-  await using cluster = await restoreCluster(join(data, 'cluster'), overrides);
+describe.concurrent('programs', () => {
+  test.sequential('a program of release 0.2.0 continues with its data; users, ACLs, quotas and HTTP routes remain', async () => {
+    const data = join(directory.path, 'data');
+    await extract(recorded('0.2.0/data.tar.gz'), data);
+    await using cluster = await restoreCluster(join(data, 'cluster'), overrides);
 
-  await copyFile(recorded('0.2.0/program.mjs'), join(project, 'program.mjs'));
-  const argv = ['program.mjs', 'check', cluster.bootstrapServers, join(data, 'state')];
-  const { status, stdout, stderr } = await run(pinnedNode, argv, { cwd: project, timeoutMs: 200_000 });
-  expect(status, `${stdout}${stderr}`).toBe(0);
+    await copyFile(recorded('0.2.0/program.mjs'), join(project, 'program.mjs'));
+    const argv = ['program.mjs', 'check', cluster.bootstrapServers, join(data, 'state')];
+    const { status, stdout, stderr } = await run(pinnedNode, argv, { cwd: project, timeoutMs: 200_000 });
+    expect(status, `${stdout}${stderr}`).toBe(0);
 
-  expect(await cluster.tool('kafka-acls.sh', '--list', '--topic', 'payroll')).toMatch(/User:shop.*WRITE/);
-  const user = await cluster.tool('kafka-configs.sh', '--describe', '--entity-type', 'users', '--entity-name', 'shop');
-  expect(user).toContain('SCRAM-SHA-512');
-  expect(user).toContain('producer_byte_rate');
-  for (const route of routes) {
-    const response = await fetch(`${cluster.httpAddress}/${route}`, { redirect: 'manual' });
-    await response.body?.cancel();
-    expect(`${response.status}`, route).toMatch(/^(?:[23]\d\d|503)$/);
-  }
-}, 400_000);
+    expect(await cluster.tool('kafka-acls.sh', '--list', '--topic', 'payroll')).toMatch(/User:shop.*WRITE/);
+    const user = await cluster.tool(
+      'kafka-configs.sh',
+      '--describe',
+      '--entity-type',
+      'users',
+      '--entity-name',
+      'shop',
+    );
+    expect(user).toContain('SCRAM-SHA-512');
+    expect(user).toContain('producer_byte_rate');
+    for (const route of routes) {
+      const response = await fetch(`${cluster.httpAddress}/${route}`, { redirect: 'manual' });
+      await response.body?.cancel();
+      expect(`${response.status}`, route).toMatch(/^(?:[23]\d\d|503)$/);
+    }
+  }, 400_000);
 
-test('a program of release 0.3.0 continues with its data; directories, coordinators and routes remain', async () => {
-  const data = join(directory.path, 'data-0.3.0');
-  await extract(recorded('0.3.0/data.tar.gz'), data);
-  const replicas = async () => (await Array.fromAsync(glob('cluster/*/data*/spread-*', { cwd: data }))).sort();
-  const recordedReplicas = await replicas();
-  await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
-  await runProgram({ project, version: '0.3.0', mode: 'check', data, cluster });
-  expect(await replicas()).toEqual(recordedReplicas);
+  test.sequential('a program of release 0.3.0 continues with its data; directories, coordinators and routes remain', async () => {
+    const data = join(directory.path, 'data-0.3.0');
+    await extract(recorded('0.3.0/data.tar.gz'), data);
+    const replicas = async () => (await Array.fromAsync(glob('cluster/*/data*/spread-*', { cwd: data }))).sort();
+    const recordedReplicas = await replicas();
+    await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
+    await runProgram({ project, version: '0.3.0', mode: 'check', data, cluster });
+    expect(await replicas()).toEqual(recordedReplicas);
 
-  // The cluster was created with two coordinators, and the third was added while it ran.
-  const status = ['coordinator', 'status', '--config', 'cluster/coordinator-3/coordinator.properties'];
-  const quorum = await runOrThrow(join(root, 'bin/naru'), status, data);
-  expect(quorum.match(/voter +(?:leader|follower)/g), quorum).toHaveLength(3);
-  expect(await missingRoutes('0.3.0', cluster)).toEqual([]);
-}, 400_000);
+    // The cluster was created with two coordinators, and the third was added while it ran.
+    const status = ['coordinator', 'status', '--config', 'cluster/coordinator-3/coordinator.properties'];
+    const quorum = await runOrThrow(join(root, 'bin/naru'), status, data);
+    expect(quorum.match(/voter +(?:leader|follower)/g), quorum).toHaveLength(3);
+    expect(await missingRoutes('0.3.0', cluster)).toEqual([]);
+  }, 400_000);
 
-test('a program of release 0.4.0 continues with its jobs and databases after a crash; routes remain', async (context) => {
-  const server = await ifAvailable(() => PostgresServer.start());
-  await using postgres = server instanceof Unavailable ? undefined : server;
-  const data = join(directory.path, 'data-0.4.0');
-  await extract(recorded('0.4.0/data.tar.gz'), data);
-  await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
-  await runProgram({ project, version: '0.4.0', mode: 'check', data, cluster, postgres });
-  expect(await missingRoutes('0.4.0', cluster)).toEqual([]);
-  if (server instanceof Unavailable) context.skip(`change capture was left out: ${server.message}`);
-}, 900_000);
+  test.sequential('a program of release 0.4.0 continues with its jobs and databases after a crash; routes remain', async (context) => {
+    const server = await ifAvailable(() => PostgresServer.start());
+    await using postgres = server instanceof Unavailable ? undefined : server;
+    const data = join(directory.path, 'data-0.4.0');
+    await extract(recorded('0.4.0/data.tar.gz'), data);
+    await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
+    await runProgram({ project, version: '0.4.0', mode: 'check', data, cluster, postgres });
+    expect(await missingRoutes('0.4.0', cluster)).toEqual([]);
+    if (server instanceof Unavailable) context.skip(`change capture was left out: ${server.message}`);
+  }, 900_000);
 
-test('a program of release 0.5.0 continues with its tiered topic, dead jobs and sinks after a crash; routes remain', async () => {
-  const data = join(directory.path, 'data-0.5.0');
-  await extract(recorded('0.5.0/data.tar.gz'), data);
-  await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
-  await runProgram({ project, version: '0.5.0', mode: 'check', data, cluster });
-  expect(await missingRoutes('0.5.0', cluster)).toEqual([]);
-}, 400_000);
+  test.sequential('a program of release 0.5.0 continues with its tiered topic, dead jobs and sinks after a crash; routes remain', async () => {
+    const data = join(directory.path, 'data-0.5.0');
+    await extract(recorded('0.5.0/data.tar.gz'), data);
+    await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
+    await runProgram({ project, version: '0.5.0', mode: 'check', data, cluster });
+    expect(await missingRoutes('0.5.0', cluster)).toEqual([]);
+  }, 400_000);
 
-test('a program of release 0.6.0 continues with its schedules, store and merged topic after a crash; routes remain', async () => {
-  const data = join(directory.path, 'data-0.6.0');
-  await extract(recorded('0.6.0/data.tar.gz'), data);
-  await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
-  await runProgram({ project, version: '0.6.0', mode: 'check', data, cluster });
-  expect(await missingRoutes('0.6.0', cluster)).toEqual([]);
+  test.sequential('a program of release 0.6.0 continues with its schedules, store and merged topic after a crash; routes remain', async () => {
+    const data = join(directory.path, 'data-0.6.0');
+    await extract(recorded('0.6.0/data.tar.gz'), data);
+    await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
+    await runProgram({ project, version: '0.6.0', mode: 'check', data, cluster });
+    expect(await missingRoutes('0.6.0', cluster)).toEqual([]);
 
-  // The headers of these batches have -1, and their records are a minute apart.
-  for (const offset of [0, 15, 333, 599]) {
-    const time = offset === 599 ? 'max-timestamp' : `${1_700_000_000_000 + 60_000 * offset - 1}`;
-    const found = await cluster.tool('kafka-get-offsets.sh', '--topic', 'unset-timestamps.*', '--time', time);
-    expect(found.trim().split('\n')).toEqual([`unset-timestamps:0:${offset}`, `unset-timestamps-tiered:0:${offset}`]);
-  }
-}, 400_000);
+    // The headers of these batches have -1, and their records are a minute apart.
+    for (const offset of [0, 15, 333, 599]) {
+      const time = offset === 599 ? 'max-timestamp' : `${1_700_000_000_000 + 60_000 * offset - 1}`;
+      const found = await cluster.tool('kafka-get-offsets.sh', '--topic', 'unset-timestamps.*', '--time', time);
+      expect(found.trim().split('\n')).toEqual([`unset-timestamps:0:${offset}`, `unset-timestamps-tiered:0:${offset}`]);
+    }
+  }, 400_000);
 
-test('a program of release 0.7.0 continues with its epochs, rules and joined stream after a crash; routes remain', async () => {
-  const data = join(directory.path, 'data-0.7.0');
-  await extract(recorded('0.7.0/data.tar.gz'), data);
-  await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
-  await runProgram({ project, version: '0.7.0', mode: 'check', data, cluster });
-  expect(await missingRoutes('0.7.0', cluster)).toEqual([]);
-}, 400_000);
+  test.sequential('a program of release 0.7.0 continues with its epochs, rules and joined stream after a crash; routes remain', async () => {
+    const data = join(directory.path, 'data-0.7.0');
+    await extract(recorded('0.7.0/data.tar.gz'), data);
+    await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
+    await runProgram({ project, version: '0.7.0', mode: 'check', data, cluster });
+    expect(await missingRoutes('0.7.0', cluster)).toEqual([]);
+  }, 400_000);
+});
 
 async function missingRoutes(version: string, cluster: RestoredCluster): Promise<string[]> {
   const current = await currentRoutes(cluster);

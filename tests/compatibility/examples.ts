@@ -3,11 +3,12 @@ import { glob, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promise
 import { basename, join } from 'node:path';
 import { Client } from '@naru/client';
 import { startCluster } from '@naru/testing';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { expect } from 'vitest';
 import { freePortOffset } from '../harness/ports.ts';
 import { Program } from '../harness/processes.ts';
+import { waitUntil } from '../harness/wait.ts';
 import { root, runOrThrow } from '../package/packed.ts';
-import { extract, recorded, temporaryDirectory } from './archives.ts';
+import { extract, recorded } from './archives.ts';
 import { releases } from './releases.ts';
 
 interface Expectation {
@@ -47,29 +48,26 @@ const expectations: Readonly<Record<string, Expectation>> = {
 const sharedModules = ['orders.ts', 'settings.ts'];
 
 const versions = Object.keys(releases);
-const directory = await temporaryDirectory();
-const count = async (files: string): Promise<number> =>
-  (await Array.fromAsync(glob(files, { cwd: directory.path }))).length;
+const count = async (cwd: string, files: string): Promise<number> =>
+  (await Array.fromAsync(glob(files, { cwd }))).length;
 
-beforeAll(async () => {
-  await symlink(join(root, 'node_modules'), join(directory.path, 'node_modules'));
-  await writeFile(join(directory.path, 'package.json'), '{"type":"module"}');
+/** Extracts the examples of all releases into a folder, from which they must be able to import the packages. */
+export async function extractExamples(directory: string): Promise<void> {
   for (const version of versions) {
-    await extract(recorded(`${version}/examples.tar.gz`), join(directory.path, version));
-    await symlink(join(root, 'proto'), join(directory.path, version, 'proto'));
+    await extract(recorded(`${version}/examples.tar.gz`), join(directory, version));
+    await symlink(join(root, 'proto'), join(directory, version, 'proto'));
   }
-  await removeRepetitions();
-  expect(await count('*/examples/*')).toBeGreaterThan(Object.keys(expectations).length);
-});
-afterAll(() => directory[Symbol.asyncDispose]());
+  await removeRepetitions(directory);
+  expect(await count(directory, '*/examples/*')).toBeGreaterThan(Object.keys(expectations).length);
+}
 
 /** An example runs only once if a later release has changed nothing but comments in it and in the shared modules. */
-async function removeRepetitions(): Promise<void> {
+async function removeRepetitions(directory: string): Promise<void> {
   const codeOf = async (file: string): Promise<string> =>
     (await readFile(file, 'utf8')).replaceAll(/^ *(?:\/\/.*|\/\*\*.*\*\/)\n/gm, '');
   const seen = new Set<string>();
   for (const version of versions) {
-    for await (const file of glob(join(directory.path, version, '{.,services/testing}/examples/*'))) {
+    for await (const file of glob(join(directory, version, '{.,services/testing}/examples/*'))) {
       if (sharedModules.includes(basename(file))) continue;
       let code = await codeOf(file);
       for (const name of sharedModules) if (code.includes(`./${name}`)) code += await codeOf(join(file, '..', name));
@@ -79,7 +77,7 @@ async function removeRepetitions(): Promise<void> {
   }
 }
 
-test.each(versions)('the examples of release %s give their results', { timeout: 300_000 }, async (version) => {
+export async function checkExamples(directory: string, version: string): Promise<void> {
   await using cluster = await startCluster({ brokers: 1 });
   const { bootstrapServers } = cluster;
   await using client = new Client({ bootstrapServers });
@@ -92,7 +90,7 @@ test.each(versions)('the examples of release %s give their results', { timeout: 
   );
   await client.producer().sendMany(records);
 
-  const cwd = join(directory.path, version, 'examples');
+  const cwd = join(directory, version, 'examples');
   const examples = (await readdir(cwd)).filter((name) => !sharedModules.includes(name));
   expect(Object.keys(expectations)).toEqual(expect.arrayContaining(examples));
   for (const name of examples) {
@@ -101,22 +99,27 @@ test.each(versions)('the examples of release %s give their results', { timeout: 
     const argv = [name, '--bootstrap-server', bootstrapServers, '--out', out, ...flags];
     await using program = new Program(process.execPath, argv, { cwd, env: { TMPDIR: cwd } });
     const seen = async () => program.stderr + program.stdout + (await readFile(out, 'latin1').catch(() => ''));
-    await expect.poll(seen, { message: name, timeout: 60_000 }).toMatch(result);
+    await waitUntil(async () => !program.isRunning || result.test(await seen()), 60_000);
+    expect(await seen(), name).toMatch(result);
     const status = await (end === 'by-itself' ? program.closeInput() : program.stop());
     expect(status, `${name}: ${program.output}`).toBe(end === 'killed' ? null : 0);
   }
-});
+}
 
-test('the examples of the test cluster pass', { timeout: 300_000 }, async () => {
+export async function checkTestClusterExamples(directory: string): Promise<void> {
   const [ofNode, ofVitest] = ['*/services/testing/examples/*.mjs', '*/services/testing/examples/*.test.{js,ts}'];
   const forNode = ['--test', '--test-isolation=none', '--test-reporter=tap', ofNode];
-  expect(await runOrThrow(process.execPath, forNode, directory.path)).toContain(`# pass ${await count(ofNode)}\n`);
+  expect(await runOrThrow(process.execPath, forNode, directory)).toContain(
+    `# pass ${await count(directory, ofNode)}\n`,
+  );
   // With its globals, vitest also runs the examples for jest.
   const configuration = `export default { test: {
-    include: ['${ofVitest}'], server: { deps: { external: [/src.index/] } },
+    include: ['${ofVitest}'],
     globals: true, isolate: false, maxWorkers: 1, testTimeout: 60_000, hookTimeout: 60_000,
   } };`;
-  await writeFile(join(directory.path, 'vitest.config.js'), configuration);
+  await writeFile(join(directory, 'vitest.config.js'), configuration);
   const forVitest = [join(root, 'node_modules/vitest/vitest.mjs'), 'run'];
-  expect(await runOrThrow(process.execPath, forVitest, directory.path)).toContain(`${await count(ofVitest)} passed`);
-});
+  expect(await runOrThrow(process.execPath, forVitest, directory)).toContain(
+    `${await count(directory, ofVitest)} passed`,
+  );
+}
