@@ -30,10 +30,10 @@ export async function runChecks(
   await checks.codecsAndAcks();
   await checks.recordsOfClient();
   await checks.recordsOfSdk();
-  await checks.groups();
   await checks.samePartitions();
   await checks.offsets();
-  await checks.members();
+  // These have their own topics and groups, and mostly wait for heartbeats.
+  await Promise.all([checks.groups('classic'), checks.groups('consumer'), checks.members()]);
   await checks.groupAdministration();
   await checks.deletion();
 }
@@ -146,16 +146,13 @@ class Checks {
   }
 
   /** Reads all records in a group, continues from the committed offsets, and then shares a group with our SDK. */
-  async groups(): Promise<void> {
-    for (const protocol of ['classic', 'consumer'] as const) {
-      const isDone = await this.#readsInGroup(protocol);
-      if (!isDone) continue;
-      const run = async (command: Command): Promise<Result | undefined> => (await this.#run([command]))[0];
-      for (const ourProtocol of ['classic', 'consumer'] as const) {
-        const topic = topicOf(this.#name, `shared.${protocol}.${ourProtocol}`);
-        await this.#createTopic(topic);
-        await sharesGroup({ client: this.#name, run, sdk: this.#sdk, topic, protocol, ourProtocol }, this.list);
-      }
+  async groups(protocol: 'classic' | 'consumer'): Promise<void> {
+    if (!(await this.#readsInGroup(protocol))) return;
+    const run = async (command: Command): Promise<Result | undefined> => (await this.#run([command]))[0];
+    for (const ourProtocol of ['classic', 'consumer'] as const) {
+      const topic = topicOf(this.#name, `shared.${protocol}.${ourProtocol}`);
+      await this.#createTopic(topic);
+      await sharesGroup({ client: this.#name, run, sdk: this.#sdk, topic, protocol, ourProtocol }, this.list);
     }
   }
 

@@ -41,22 +41,23 @@ import {
 
 const newest = new KafkaRelease('4.3.0');
 const older = new KafkaRelease('3.9.2');
+const java = javaClient(newest);
 const [security, restOfSecurity] = securityMatrix(
-  [sdkClient, kcat, ...scriptClients, javaClient(newest), javaTools(newest)],
-  [kcat, javaClient(newest)],
+  [sdkClient, kcat, ...scriptClients, java, javaTools(newest)],
+  [kcat, java],
 );
 /** Three independent implementations of the protocol that install within seconds: Java, librdkafka and KafkaJS. */
-const shortClients = [javaClient(newest), kcat, kafkaJs];
+const shortClients = [java, kcat, kafkaJs];
 /** The suites of `--short`: all checks of those clients, and every listener type and SASL mechanism once. */
 const short: readonly (Suite | OwnSuite)[] = [
   ...shortClients.map(asSuite),
-  securityMatrix([sdkClient, ...shortClients], [kcat, javaClient(newest)])[0],
+  securityMatrix([sdkClient, ...shortClients], [kcat, java])[0],
 ];
 /** All suites, in order of execution. The broadest come first, because `--minutes` skips the last ones. */
 const all: readonly (Suite | OwnSuite)[] = [
   security,
   transactionalJava(newest),
-  ...[kcat, ...scriptClients, javaClient(newest)].map(asSuite),
+  ...[kcat, ...scriptClients, java].map(asSuite),
   sdkOnKafka('4.4.0'),
   shareGroups(new KafkaRelease('4.4.0')),
   ...administration,
@@ -113,7 +114,7 @@ await runCommand(async () => {
   if (values.help || values.list) return 0;
   const minutes = values.minutes === undefined ? Number.POSITIVE_INFINITY : positiveNumber('minutes', values.minutes);
   // The short suites inject no faults, so they can share the machine.
-  const concurrency = values.short ? 2 : 1;
+  const concurrency = values.short ? 3 : 1;
   return summarize(await examineAll({ suites, minutes, concurrency })) ? 0 : 1;
 });
 

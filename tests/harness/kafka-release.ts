@@ -5,6 +5,9 @@ import { pathToFileURL } from 'node:url';
 import { mavenClassPath, Unavailable } from './installed.ts';
 import { isInstalled, type Output, type RunOptions, run } from './processes.ts';
 
+/** In a short run, the optimizing compiler and a concurrent garbage collector cost more than they save. */
+export const shortRunOptions: readonly string[] = ['-Xmx256m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
+
 /** One release of Apache Kafka from Maven Central, with its clients, tools, Streams and log reader. */
 export class KafkaRelease {
   readonly version: string;
@@ -35,16 +38,8 @@ export class KafkaRelease {
     const { classes, token } = options;
     const jars = await this.classPath();
     const classPath = classes === undefined ? jars : `${classes}:${jars}`;
-    // In a short run, the optimizing compiler and a concurrent garbage collector cost more than they save.
-    const java = [
-      '-Xmx256m',
-      '-XX:TieredStopAtLevel=1',
-      '-XX:+UseSerialGC',
-      ...allowing(token),
-      '-cp',
-      classPath,
-      mainClass,
-    ];
+    const properties = Object.entries(allowing(token)).map(([name, value]) => `-D${name}=${value}`);
+    const java = [...shortRunOptions, ...properties, '-cp', classPath, mainClass];
     const output = await run('java', [...java, ...argv], { timeoutMs: 90_000, ...options });
     // Remove SLF4J's messages about its choice of logger.
     return { ...output, stderr: output.stderr.replaceAll(/^SLF4J:.*\n/gm, '') };
@@ -75,8 +70,8 @@ export class KafkaRelease {
 }
 
 /** Kafka's clients read tokens only from the locations that these system properties allow. */
-function allowing(token: string | undefined): string[] {
-  if (token === undefined) return [];
-  const allowed = '-Dorg.apache.kafka.sasl.oauthbearer.allowed';
-  return [`${allowed}.urls=${pathToFileURL(token).href}`, `${allowed}.files=${token}`];
+export function allowing(token: string | undefined): Record<string, string> {
+  if (token === undefined) return {};
+  const allowed = 'org.apache.kafka.sasl.oauthbearer.allowed';
+  return { [`${allowed}.urls`]: pathToFileURL(token).href, [`${allowed}.files`]: token };
 }

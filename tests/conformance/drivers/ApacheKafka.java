@@ -1,7 +1,10 @@
-// Apache Kafka's own client library: {servers, commands} on standard input, one result per command on standard output.
+// Apache Kafka's own client library. Each line of standard input is a request {id, properties, servers, commands}, which
+// runs in its own thread. The response is a line with the id and one result per command.
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -51,7 +54,23 @@ public class ApacheKafka {
     }
 
     public static void main(String[] args) throws Exception {
-        JsonNode given = JSON.readTree(System.in);
+        BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+        for (String line; (line = input.readLine()) != null; ) {
+            JsonNode given = JSON.readTree(line);
+            new Thread(() -> {
+                try {
+                    System.out.println(given.get("id").asText() + " " + JSON.writeValueAsString(runAll(given)));
+                } catch (Throwable error) {
+                    error.printStackTrace();
+                    System.exit(1);
+                }
+            }).start();
+        }
+        System.exit(0);
+    }
+
+    private static List<Map<String, Object>> runAll(JsonNode given) {
+        textsOf(given.get("properties")).forEach(System::setProperty);
         ApacheKafka client = new ApacheKafka(given);
         List<Map<String, Object>> results = new ArrayList<>();
         for (JsonNode command : given.get("commands")) {
@@ -62,8 +81,7 @@ public class ApacheKafka {
             } else results.add(client.run(command));
         }
         client.admin.close();
-        System.out.println(JSON.writeValueAsString(results));
-        System.exit(0);
+        return results;
     }
 
     private Map<String, Object> run(JsonNode command) {
