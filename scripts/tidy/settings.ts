@@ -50,9 +50,10 @@ function problemOf(name: string): string | undefined {
   const parts = name.split('.');
   const endsLikeOne = lastParts.has(parts.at(-1));
   if (ownSettings.has(name) || (parts.length === 2 && !endsLikeOne)) return undefined;
+  if (isOfKafka(name) || isOfConnect(name)) return undefined;
   const near = closest(name, ownSettings);
   const looksLikeOne = parts.length > 2 && endsLikeOne && firstParts.has(parts[0]);
-  if ((near === undefined && !looksLikeOne) || isOfKafka(name) || isOfConnect(name)) return undefined;
+  if (near === undefined && !looksLikeOne) return undefined;
   return near === undefined ? 'correct the name' : `did you mean ${near}?`;
 }
 

@@ -35,9 +35,9 @@ export function functionSize(source: Source): string[] {
   if (path.endsWith('.test.ts') || path.includes('/contracts/') || !mayExceedLimits(source)) return [];
   const problems: string[] = [];
   visitFunctions(source, (node, name) => {
-    const first = lineAt(text, node.start);
-    const [lines, count] = [lineAt(text, node.end) - first + 1, node.params.length];
-    const subject = `${path}:${first}: ${name}`;
+    const [lines, count] = [text.slice(node.start, node.end).split('\n').length, node.params.length];
+    if (lines <= functionLinesMax && count <= parametersMax) return;
+    const subject = `${path}:${lineAt(text, node.start)}: ${name}`;
     if (lines > functionLinesMax)
       problems.push(`${subject} has ${lines} lines, more than ${functionLinesMax}: extract its steps into functions`);
     if (count > parametersMax)

@@ -12,6 +12,8 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 /** The process as users run it. Real time and real disks are part of the test. */
 
 const main = fileURLToPath(new URL('main.ts', import.meta.url));
+// Without the cache, each process spends most of its time stripping types.
+const env = { NODE_COMPILE_CACHE: join(import.meta.dirname, '../../../node_modules/.cache/naru'), ...process.env };
 const runtime = createNodeRuntime();
 let directory: string;
 let children: ChildProcess[];
@@ -48,7 +50,7 @@ function run(...args: string[]): {
   readonly ready: Promise<string | Ended>;
   readonly ended: Promise<Ended>;
 } {
-  const child = spawn(process.execPath, [main, ...args], { stdio: ['pipe', 'pipe', 'pipe'] });
+  const child = spawn(process.execPath, [main, ...args], { env });
   children.push(child);
   let stderr = '';
   child.stderr?.on('data', (text) => {

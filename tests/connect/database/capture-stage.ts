@@ -27,11 +27,13 @@ export function captureStage(version?: number) {
   /** Each event as its operation and its key. A tombstone has a dash. */
   const summary = async (name: string, count: number): Promise<string> =>
     (await events(name, count)).map(({ op = '-', key }) => op + key.id).join(' ');
-  const untilSlot = (name: string, condition: string) =>
-    stage.until(
-      async () =>
-        (await query(`SELECT FROM pg_replication_slots WHERE slot_name = '${name}' AND ${condition}`)).length > 0,
-    );
+
+  /** Polls in one session, because a login costs far more than the query. */
+  async function untilSlot(name: string, condition: string): Promise<void> {
+    const sql = `SELECT FROM pg_replication_slots WHERE slot_name = '${name}' AND ${condition}`;
+    const session = await stage.database.connect();
+    await stage.until(async () => (await session.query(sql)).rows.length > 0).finally(() => session.end());
+  }
 
   /** Writes to the log outside of all captured tables, and waits until the connector has confirmed that position. */
   async function untilConfirmed(name: string): Promise<void> {
