@@ -1,4 +1,3 @@
-import { backupSeedsBase } from '../backup/parameters.ts';
 import type { Mutant } from './mutant.ts';
 
 const broker = 'services/broker/src/';
@@ -21,7 +20,7 @@ export const backupMutants: readonly Mutant[] = [
     wrong: `if (range) range.startOffset = placement.state.deletedBelow ?? 0;
       partitions.push({ ...id, placement, isExcluded: excluded, range });`,
     guard: 'row 106: B1',
-    known: { seed: backupSeedsBase + 13 },
+    workload: 'tiered-backup',
   },
   {
     name: 'offload-without-intact-objects',
@@ -29,7 +28,7 @@ export const backupMutants: readonly Mutant[] = [
     line: 'const damage = await saved.request(firstDamage);',
     wrong: 'const damage = undefined;',
     guard: 'row 106: B8',
-    known: { seed: backupSeedsBase + 13 },
+    workload: 'tiered-backup',
   },
   {
     name: 'resume-from-an-earlier-point',
@@ -53,7 +52,7 @@ export const backupMutants: readonly Mutant[] = [
     line: 'if (isNeeded) this.#sweptAhead++;',
     wrong: 'if (round >= horizonRound) this.#sweptAhead++;',
     guard: 'row 103: B2',
-    known: { seed: backupSeedsBase + 1 },
+    workload: 'tiered-backup',
   },
   {
     name: 'show-the-local-start',
@@ -61,7 +60,7 @@ export const backupMutants: readonly Mutant[] = [
     line: 'return this.startBefore(this.#log.logStartOffset);',
     wrong: 'return this.#log.logStartOffset;',
     guard: 'row 107: B3',
-    known: { seed: backupSeedsBase + 13 },
+    workload: 'tiered-backup',
   },
   {
     name: 'omit-remote-aborts',
@@ -69,7 +68,7 @@ export const backupMutants: readonly Mutant[] = [
     line: 'if (!isReadCommitted) return read;',
     wrong: 'return read;',
     guard: 'row 108: B3, T5',
-    known: { seed: backupSeedsBase + 13 },
+    test: 'tests/simulation/tiering/reads.test.ts',
   },
   {
     name: 'keep-unnamed-objects',
@@ -77,7 +76,7 @@ export const backupMutants: readonly Mutant[] = [
     line: 'return this.#keys.has(key) || (parseObjectKey(key)?.round ?? -1) <= this.#unknownRound;',
     wrong: 'return true;',
     guard: 'row 103: B4',
-    known: { seed: backupSeedsBase + 13 },
+    workload: 'tiered-backup',
   },
   {
     name: 'hold-without-a-limit',
@@ -93,7 +92,7 @@ export const backupMutants: readonly Mutant[] = [
     line: 'const isHeld = (): boolean => options.hold?.defers(this) ?? false;',
     wrong: 'const isHeld = (): boolean => false;',
     guard: 'row 102: B6',
-    known: { seed: backupSeedsBase + 1 },
+    workload: 'tiered-backup',
   },
   {
     name: 'abort-decided-transactions',
@@ -109,7 +108,7 @@ export const backupMutants: readonly Mutant[] = [
     line: 'const id = topic === transactionsTopic || isExcluded(source, topic) ? undefined : saved.manifest;',
     wrong: 'const id = isExcluded(source, topic) ? undefined : saved.manifest;',
     guard: 'row 102: B6',
-    known: { seed: backupSeedsBase + 1 },
+    test: 'tests/simulation/restore/restore.test.ts',
   },
   {
     name: 'restored-cluster-owns-the-backup',

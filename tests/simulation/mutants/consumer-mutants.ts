@@ -68,4 +68,20 @@ export const consumerMutants: readonly Mutant[] = [
     guard: 'row 119',
     test: `${sdk}closing.test.ts`,
   },
+  {
+    name: 'complete-a-join-after-a-removal',
+    file: 'services/client/src/consumer/groups/classic-membership.ts',
+    line: 'if (options.signal.aborted) throw options.signal.reason;',
+    wrong: '',
+    guard: 'G1',
+    test: 'services/client/src/consumer/groups/classic-membership.test.ts',
+  },
+  {
+    name: 'commit-from-before-a-loss',
+    file: 'services/client/src/consumer/groups/offset-commits.ts',
+    line: 'const isSame = current.memberId === original.memberId && current.life === original.life;',
+    wrong: 'const isSame = current.memberId === original.memberId;',
+    guard: 'G4',
+    test: 'services/client/src/consumer/groups/consumer-group.test.ts',
+  },
 ];

@@ -140,4 +140,20 @@ export const coordinatorMutants: readonly Mutant[] = [
     guard: 'row 71',
     test: tests.roles,
   },
+  {
+    name: 'give-up-a-slow-session',
+    file: 'packages/coordinator-client/src/client-session.ts',
+    line: 'const timeoutMs = attemptMs * Math.min(3, 1 + slowRounds);',
+    wrong: 'const timeoutMs = attemptMs;',
+    guard: 'liveness',
+    test: 'services/coordinator/src/slow-sessions.simulation.test.ts',
+  },
+  {
+    name: 'register-twice-at-once',
+    file: 'services/broker/src/metadata/membership.ts',
+    line: 'publisher.attach(session);',
+    wrong: "if (session.state === 'expired') this.#rejoin(); publisher.attach(session);",
+    guard: 'row 10: R10',
+    test: 'services/broker/src/metadata/membership.test.ts',
+  },
 ];

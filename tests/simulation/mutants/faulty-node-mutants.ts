@@ -36,7 +36,7 @@ export const faultyNodeMutants: readonly Mutant[] = [
   {
     name: 'shrink-to-a-dead-leader',
     guard: 'row 79',
-    test: 'tests/simulation/damage/host-faults.test.ts',
+    test: 'services/broker/src/controller/core/planner.test.ts',
     file: 'services/broker/src/controller/core/leader-election.ts',
     line: 'membersMin = Math.max(2, candidate.minIsr),',
     wrong: 'membersMin = candidate.minIsr,',

@@ -120,4 +120,12 @@ export const handoverMutants: readonly Mutant[] = [
     guard: 'row 111: C1',
     test: 'tests/simulation/replication/writes-in-flight.test.ts',
   },
+  {
+    name: 'take-many-syncs-for-a-slow-disk',
+    file: 'services/broker/src/replication/slow-hosts/slow-host-monitor.ts',
+    line: 'const isDiskLate = peersMs !== undefined && Math.max(callMs, waitedMs) > peersMs && !this.#loaded.has(directory);',
+    wrong: 'const isDiskLate = peersMs !== undefined && !this.#loaded.has(directory);',
+    guard: 'row 111',
+    test: 'services/broker/src/replication/slow-hosts/slow-host-monitor.test.ts',
+  },
 ];

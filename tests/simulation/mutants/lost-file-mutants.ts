@@ -129,4 +129,20 @@ export const lostFileMutants: readonly Mutant[] = [
     wrong: 'verifiedEnd: 0,',
     ...lostFiles,
   },
+  {
+    name: 'discard-the-log-of-an-eligible-replica',
+    file: 'services/broker/src/replication/core/replica-lifecycle.ts',
+    line: 'const isNamed = [...isr, ...elr].some((member) => member.brokerId === self.brokerId);',
+    wrong: 'const isNamed = isr.some((member) => member.brokerId === self.brokerId);',
+    guard: 'row 57: R2',
+    test: 'services/broker/src/replication/replica-target.test.ts',
+  },
+  {
+    name: 'register-a-deleted-log-as-damaged',
+    file: 'services/broker/src/replication/removal/removal-gate.ts',
+    line: 'if (wasDamaged) onDamageChanged();',
+    wrong: '',
+    guard: 'row 57',
+    test: 'tests/simulation/storage/damaged-logs.test.ts',
+  },
 ];

@@ -9,6 +9,7 @@ import { faultyNodeMutants } from './faulty-node-mutants.ts';
 import { handoverMutants } from './handover-mutants.ts';
 import { identityMutants } from './identity-mutants.ts';
 import { journalMutants } from './journal-mutants.ts';
+import { logMutants } from './log-mutants.ts';
 import { lostFileMutants } from './lost-file-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { producerMutants } from './producer-mutants.ts';
@@ -39,7 +40,7 @@ export const mutants: readonly Mutant[] = [
     line: 'const to = truncationPoint(leaderEnd, this.#replica.logView.endOf(leaderEnd.epoch), this.#log.logStartOffset);',
     wrong: 'const to = this.#replica.state.highWatermark;',
     guard: 'row 1 (KIP-101): R8, R1',
-    known: { seed: 11, taken: 11 },
+    test: 'services/broker/src/replication/replica-fetcher.test.ts',
   },
   {
     name: 'compare-offsets-without-epochs',
@@ -47,7 +48,7 @@ export const mutants: readonly Mutant[] = [
     line: "if (end.epoch < follower.lastFetchedEpoch || end.endOffset < follower.fetchOffset) return { kind: 'diverging', end };",
     wrong: "if (follower.fetchOffset > leader.logEndOffset) return { kind: 'diverging', end };",
     guard: 'row 2 (KIP-101): L5, L7',
-    known: { seed: 4, taken: 4 },
+    workload: 'records',
   },
   // The leader detects a follower's batch of an unknown epoch in every fetch, and sends no records until the follower
   // truncates (KIP-595). The follower does no harm, but never joins the ISR again.
@@ -56,8 +57,8 @@ export const mutants: readonly Mutant[] = [
     file: reconciliation,
     line: 'return Math.min(leaderEnd.endOffset, ownEnd?.endOffset ?? ownLogStartOffset);',
     wrong: 'return leaderEnd.endOffset;',
-    guard: 'row 3 (KIP-279): L7, by liveness',
-    known: { seed: 11, taken: 11 },
+    guard: 'row 3 (KIP-279): L7',
+    test: 'services/broker/src/replication/core/log-reconciliation.test.ts',
   },
   {
     name: 'high-watermark-over-the-isr-alone',
@@ -65,7 +66,7 @@ export const mutants: readonly Mutant[] = [
     line: 'const byMembers = this.#replicatedBy(this.#inSync.maximal, log);',
     wrong: 'const byMembers = this.#replicatedBy(this.#inSync.committed, log);',
     guard: 'row 6 (KIP-497): R4, R2',
-    known: { seed: 1, taken: 1 },
+    test: 'services/broker/src/replication/core/partition-state-machine.test.ts',
   },
   {
     name: 'high-watermark-moves-beside-an-elr',
@@ -73,7 +74,7 @@ export const mutants: readonly Mutant[] = [
     line: 'if (this.isUnderMinInSync || this.#inSync.eligible.length > 0) return undefined;',
     wrong: '',
     guard: 'rows 7, 8 (KIP-966): R10, R2',
-    known: { seed: 5, taken: 5 },
+    test: 'services/broker/src/replication/core/partition-state-machine.test.ts',
   },
   {
     name: 'count-another-incarnation',
@@ -81,7 +82,7 @@ export const mutants: readonly Mutant[] = [
     line: 'return progress?.brokerEpoch === member.brokerEpoch ? progress : undefined;',
     wrong: 'return progress;',
     guard: 'rows 9, 10 (KIP-903): R4',
-    known: { seed: 5, taken: 5 },
+    test: 'services/broker/src/replication/core/partition-state-machine.test.ts',
   },
   {
     name: 'admit-below-the-epoch-start',
@@ -89,7 +90,7 @@ export const mutants: readonly Mutant[] = [
     line: 'progress.replicatedOffset >= this.leadership.epochStartOffset',
     wrong: 'true',
     guard: 'row 11: R2',
-    known: { seed: 2, taken: 2 },
+    test: 'services/broker/src/replication/core/partition-state-machine.test.ts',
   },
   {
     name: 'admit-below-the-high-watermark',
@@ -97,7 +98,7 @@ export const mutants: readonly Mutant[] = [
     line: 'progress.replicatedOffset >= highWatermark &&',
     wrong: '',
     guard: 'row 11: R2',
-    known: { seed: 4, taken: 2 },
+    workload: 'records',
   },
   {
     name: 'acknowledge-before-the-own-sync',
@@ -105,7 +106,7 @@ export const mutants: readonly Mutant[] = [
     line: 'let replicated = this.#rules.flushBeforeAck ? log.flushedOffset : log.writtenOffset;',
     wrong: 'let replicated = log.logEndOffset;',
     guard: 'rows 8, 36: R2, R10',
-    known: { seed: 1, taken: 1 },
+    workload: 'records',
   },
   {
     name: 'follower-reports-what-is-not-synced',
@@ -113,7 +114,7 @@ export const mutants: readonly Mutant[] = [
     line: 'flushedOffset: Math.min(log.flushedOffset, log.logEndOffset),',
     wrong: 'flushedOffset: log.logEndOffset,',
     guard: 'rows 8, 37: R2, R10',
-    known: { seed: 5, taken: 1 },
+    test: 'services/broker/src/replication/replica-fetcher.test.ts',
   },
   {
     name: 'keep-the-broker-epoch-across-a-restart',
@@ -121,7 +122,7 @@ export const mutants: readonly Mutant[] = [
     line: 'if (existing?.stat.ephemeralOwner === session.id) return existing.stat.czxid;',
     wrong: 'if (existing !== undefined) return existing.stat.czxid;',
     guard: 'row 10 (KIP-380): R7',
-    known: { seed: 3, taken: 3 },
+    test: 'services/broker/src/metadata/registration.test.ts',
   },
   {
     name: 'admit-without-a-look-at-the-registration',
@@ -129,8 +130,7 @@ export const mutants: readonly Mutant[] = [
     line: '...[change.self, ...change.added].map(',
     wrong: '...[change.self].map(',
     guard: 'rows 9, 10 (KIP-903): R6',
-    weather: 'overtaking',
-    known: { seed: 25, taken: 1 },
+    workload: 'overtaking',
   },
   {
     name: 'isr-change-without-the-version',
@@ -138,8 +138,7 @@ export const mutants: readonly Mutant[] = [
     line: 'version: change.expectedVersion,',
     wrong: 'version: -1,',
     guard: 'rows 5, 24: R5, R9, Z13',
-    weather: 'slow-quorum',
-    known: { seed: 37 },
+    test: 'services/broker/src/metadata/partition-state-writer.test.ts',
   },
   {
     name: 'isr-change-without-the-creation-of-the-topic',
@@ -147,8 +146,7 @@ export const mutants: readonly Mutant[] = [
     line: "{ kind: 'check', path: paths.topic(change.topic), czxid: topicCzxid },",
     wrong: '',
     guard: 'row 18: R5',
-    weather: 'overtaking',
-    known: { seed: 25, taken: 1 },
+    test: 'services/broker/src/metadata/partition-state-writer.test.ts',
   },
   {
     name: 'controller-writes-without-the-version',
@@ -156,8 +154,7 @@ export const mutants: readonly Mutant[] = [
     line: "if (before !== undefined) return [{ kind: 'set-data', path, data, version: expectedVersion }];",
     wrong: "if (before !== undefined) return [{ kind: 'set-data', path, data, version: -1 }];",
     guard: 'rows 23, 24: R2',
-    weather: 'overtaking',
-    known: { seed: 89, taken: 3 },
+    test: 'services/broker/src/controller/core/planner.test.ts',
   },
   {
     name: 'elect-anybody-alive',
@@ -165,7 +162,7 @@ export const mutants: readonly Mutant[] = [
     line: 'const unclean = candidate.unclean ? bestLiveLog(candidate, compared, best) : undefined;',
     wrong: 'const unclean = bestLiveLog(candidate, compared, best);',
     guard: 'row 7: R1',
-    known: { seed: 4, taken: 4 },
+    test: 'services/broker/src/controller/core/planner.test.ts',
   },
   // A replica that is elected with a damaged log detects the damage, and neither leads nor follows. Nothing is lost,
   // but the partition makes no progress.
@@ -174,9 +171,8 @@ export const mutants: readonly Mutant[] = [
     file: decision,
     line: 'return reportedLog(view.image.brokers.get(brokerId), topic.id, partition);',
     wrong: 'return reportedLog(undefined, topic.id, partition);',
-    guard: 'row 57: C11, by liveness',
-    weather: 'damage',
-    known: { seed: 114, taken: 14 },
+    guard: 'row 57: C11',
+    test: 'services/broker/src/controller/core/planner.test.ts',
   },
   {
     name: 'put-a-damaged-log-aside-while-an-isr-names-it',
@@ -251,7 +247,7 @@ export const mutants: readonly Mutant[] = [
     line: "return isolation === 'read_committed' ? this.lastStableOffset : this.state.highWatermark;",
     wrong: 'return this.state.logEndOffset;',
     guard: 'C9',
-    known: { seed: 1, taken: 1 },
+    workload: 'records',
   },
   {
     name: 'tell-a-stale-latest-offset',
@@ -259,7 +255,7 @@ export const mutants: readonly Mutant[] = [
     line: 'return keepsLatestOffset || this.#highWatermark >= epochStartOffset;',
     wrong: 'return true;',
     guard: 'row 15: C10',
-    known: { seed: 3, taken: 3 },
+    test: 'services/broker/src/replication/core/partition-state-machine.test.ts',
   },
   {
     name: 'keep-waiting-acks-over-a-change-of-leader',
@@ -283,7 +279,7 @@ export const mutants: readonly Mutant[] = [
     line: "return baseOffsets === undefined ? isNew : { kind: 'duplicate', baseOffsets, endOffset, newFrom };",
     wrong: 'return isNew;',
     guard: 'row 39: C4',
-    known: { seed: 1, taken: 1 },
+    workload: 'records',
   },
   {
     name: 'vote-without-a-look-at-the-log',
@@ -315,8 +311,7 @@ export const mutants: readonly Mutant[] = [
     line: 'lease.expiring = true;',
     wrong: 'lease.expiring = true; this.#machine.tree.sessions.delete(id);',
     guard: 'row 27: Z7, Z11',
-    weather: 'quorum',
-    known: { seed: 30, taken: 7 },
+    workload: 'quorum',
   },
   {
     name: 'give-out-what-another-member-holds',
@@ -324,8 +319,7 @@ export const mutants: readonly Mutant[] = [
     line: 'isFree: (partition) => [undefined, member.id, former?.id].includes(this.state.ownerOf(partition)),',
     wrong: 'isFree: () => true,',
     guard: 'row 52 (KIP-848): G1',
-    protocol: 'consumer',
-    known: { seed: 3, taken: 1 },
+    workload: 'consumer-group',
   },
   {
     name: 'take-a-partition-back-before-it-is-given-up',
@@ -333,8 +327,7 @@ export const mutants: readonly Mutant[] = [
     line: 'if (revoked.size > 0 && (owned === undefined || !isDisjoint(owned, revoked))) {',
     wrong: 'if (revoked.size < 0) {',
     guard: 'row 52 (KIP-848): G1',
-    protocol: 'consumer',
-    known: { seed: 9, taken: 3 },
+    test: 'services/broker/src/groups/server-assigned/server-assigned-group.property.test.ts',
   },
   {
     name: 'accept-a-commit-of-an-old-member-epoch',
@@ -342,8 +335,7 @@ export const mutants: readonly Mutant[] = [
     line: "if (metadata.classic === null) return areAllHeld ? undefined : 'STALE_MEMBER_EPOCH';",
     wrong: 'if (metadata.classic === null) return undefined;',
     guard: 'row 49 (KIP-848): G4',
-    protocol: 'consumer',
-    known: { seed: 28, taken: 62 },
+    test: 'tests/simulation/groups/assignment-epochs.test.ts',
   },
   {
     name: 'tell-a-member-epoch-that-is-not-replicated',
@@ -375,8 +367,7 @@ export const mutants: readonly Mutant[] = [
     line: 'for (const [i, record] of records.entries()) {',
     wrong: "for (const [i, record] of records.filter(({ kind }) => kind !== 'target-epoch').entries()) {",
     guard: 'row 50 (KIP-848): G8',
-    protocol: 'consumer',
-    known: { seed: 3, taken: 1 },
+    workload: 'consumer-group',
   },
   {
     name: 'ignore-a-deny',
@@ -384,8 +375,7 @@ export const mutants: readonly Mutant[] = [
     line: "if (permission === 'deny') return (operation === 'all' ? allBits : own) << deniedShift;",
     wrong: "if (permission === 'deny') return noPermissions;",
     guard: 'S1, S2',
-    needsAccess: true,
-    known: { seed: 15, taken: 1 },
+    workload: 'acls',
   },
   {
     name: 'take-a-prefix-for-a-name',
@@ -393,8 +383,7 @@ export const mutants: readonly Mutant[] = [
     line: 'const table = pattern.isPrefix ? this.#prefixed : this.#literal;',
     wrong: 'const table = this.#literal;',
     guard: 'S1, S2',
-    needsAccess: true,
-    known: { seed: 20, taken: 2 },
+    test: 'services/broker/src/security/acl-authorizer.test.ts',
   },
   // Requests about topics name no group. A check that skips what is missing lets them pass.
   {
@@ -403,12 +392,12 @@ export const mutants: readonly Mutant[] = [
     line: 'return name !== undefined && this.allows(operation, type, name);',
     wrong: 'return name === undefined || this.allows(operation, type, name);',
     guard: 'S2',
-    needsAccess: true,
-    known: { seed: 15, taken: 1 },
+    workload: 'acls',
   },
   ...transactionMutants,
   ...handoverMutants,
   ...stagedMutants,
+  ...logMutants,
   ...lostFileMutants,
   ...trustMutants,
   ...coordinatorMutants,

@@ -69,4 +69,12 @@ export const producerMutants: readonly Mutant[] = [
     guard: 'row 120',
     test,
   },
+  {
+    name: 'reuse-the-offsets-of-an-expired-batch',
+    file: 'services/client/src/producer/producer-batch.ts',
+    line: 'return this.#recordsCount;',
+    wrong: 'return this.isSettled ? 0 : this.#recordsCount;',
+    guard: 'C2',
+    test: 'services/client/src/producer/expired-batches.test.ts',
+  },
 ];

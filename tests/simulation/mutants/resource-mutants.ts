@@ -117,4 +117,28 @@ export const resourceMutants: readonly Mutant[] = [
     guard,
     test: 'packages/service-process/src/log-output.system.test.ts',
   },
+  {
+    name: 'take-an-unwritten-epoch-for-a-bug',
+    file: 'services/broker/src/log/partition-log.ts',
+    line: 'await this.#journal.commitEpochs();',
+    wrong: 'return this.#journal.commitEpochs();',
+    guard: 'row 74',
+    test: 'services/broker/src/log/partition-log.test.ts',
+  },
+  {
+    name: 'take-a-failed-quarantine-for-a-bug',
+    file: 'services/broker/src/log/log-manager.ts',
+    line: 'if (!isDiskError(error)) throw error;',
+    wrong: 'throw error;',
+    guard: 'row 56',
+    test: 'services/broker/src/log/shortage.test.ts',
+  },
+  {
+    name: 'fail-a-stop-on-a-full-disk',
+    file: 'services/broker/src/log/log-directory.ts',
+    line: "if (!isDiskError(error, 'full')) throw error;",
+    wrong: 'throw error;',
+    guard: 'row 74',
+    test: 'services/broker/src/log/shortage.test.ts',
+  },
 ];

@@ -11,7 +11,7 @@ export const scheduleMutants: readonly Mutant[] = [
     line: "if (shard.partition.highWatermark <= offset && (await shard.committed()) !== 'committed') return notStored;",
     wrong: '',
     guard: 'D3 D4',
-    known: { seed: 4_000_000_002 },
+    workload: 'schedules',
   },
   {
     name: 'deliver-without-a-sequence',
@@ -19,7 +19,7 @@ export const scheduleMutants: readonly Mutant[] = [
     line: 'builder.setProducer(this.#producerId as number, 0, this.#sequence);',
     wrong: '',
     guard: 'D3',
-    known: { seed: 4_000_000_003 },
+    test: 'tests/simulation/schedules/failures.test.ts',
   },
   {
     name: 'ignore-schedule-receipts',
@@ -27,7 +27,7 @@ export const scheduleMutants: readonly Mutant[] = [
     line: 'const repeated = before?.sequence === sequence ? before : undefined;',
     wrong: 'const repeated = undefined;',
     guard: 'D1 D3 D4',
-    known: { seed: 4_000_000_003 },
+    test: 'tests/simulation/schedules/failures.test.ts',
   },
   {
     name: 'deliver-by-the-own-clock',
@@ -35,6 +35,6 @@ export const scheduleMutants: readonly Mutant[] = [
     line: 'if (steadyMs - confirmedMs >= skewMsMax) return steadyMs;',
     wrong: 'if (steadyMs > confirmedMs) return steadyMs;',
     guard: 'D2',
-    known: { seed: 4_000_000_001 },
+    workload: 'schedules',
   },
 ];

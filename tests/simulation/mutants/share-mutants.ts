@@ -10,10 +10,6 @@ const runner = 'services/client/src/worker/job-runner.ts';
 const model = `${shares}core/share-state.property.test.ts`;
 const races = 'tests/simulation/queues/races.test.ts';
 
-/** These two runs were chosen for their parameters: both have transactions, compaction, poison and a reset. */
-const brokerLetters = { seed: 2_000_000_105 };
-const workerLetters = { seed: 2_000_000_340 };
-
 /** Wrong rules of share groups. */
 export const shareMutants: readonly Mutant[] = [
   {
@@ -22,7 +18,7 @@ export const shareMutants: readonly Mutant[] = [
     line: 'if (stored !== undefined) append(stored, range, offset, next - 1);',
     wrong: 'if (stored !== undefined && !range.lock) append(stored, range, offset, next - 1);',
     guard: 'row 83: Q1',
-    known: brokerLetters,
+    test: 'services/broker/src/shares/core/share-state.property.test.ts',
   },
   {
     name: 'accept-a-failed-job',
@@ -30,7 +26,7 @@ export const shareMutants: readonly Mutant[] = [
     line: 'if (failure === undefined) job.acknowledge(ackTypes.accept);',
     wrong: 'if (!failure?.isFinal) job.acknowledge(ackTypes.accept);',
     guard: 'Q1',
-    known: brokerLetters,
+    workload: 'share-group',
   },
   {
     name: 'confirm-before-the-share-write',
@@ -38,7 +34,7 @@ export const shareMutants: readonly Mutant[] = [
     line: 'else this.store.whenStored(state, done);',
     wrong: 'else done();',
     guard: 'Q2',
-    known: brokerLetters,
+    workload: 'share-group',
   },
   {
     name: 'acknowledge-without-the-lock',
@@ -62,7 +58,7 @@ export const shareMutants: readonly Mutant[] = [
     line: 'return { ...range, lock: { ...lock, untilMs: now.monotonicMs + rules.lockDurationMs } };',
     wrong: 'return range;',
     guard: 'Q3',
-    known: brokerLetters,
+    test: 'services/broker/src/shares/core/share-state.property.test.ts',
   },
   {
     name: 'retry-before-the-due-time',
@@ -70,7 +66,7 @@ export const shareMutants: readonly Mutant[] = [
     line: 'while (delayed.firstTimeMs <= now.wallMs) {',
     wrong: 'while (delayed.firstTimeMs <= now.wallMs + 20) {',
     guard: 'Q4',
-    known: brokerLetters,
+    workload: 'share-group',
   },
   {
     name: 'load-no-delivery-counts',
@@ -78,7 +74,7 @@ export const shareMutants: readonly Mutant[] = [
     line: 'return { firstOffset, lastOffset, deliveryCount, failureCount, outcome, dueMs };',
     wrong: 'return { firstOffset, lastOffset, deliveryCount: 0, failureCount, outcome, dueMs };',
     guard: 'row 93: Q4',
-    known: brokerLetters,
+    test: 'services/broker/src/shares/core/share-state.property.test.ts',
   },
   {
     name: 'finish-before-the-letter-is-committed',
@@ -86,7 +82,7 @@ export const shareMutants: readonly Mutant[] = [
     line: 'found.partition.awaitReplication(appended.endOffset, { acknowledged });',
     wrong: "acknowledged('replicated');",
     guard: 'row 90: Q5',
-    known: brokerLetters,
+    workload: 'share-group',
   },
   {
     name: 'discard-the-job-of-a-crashed-worker',
@@ -94,7 +90,7 @@ export const shareMutants: readonly Mutant[] = [
     line: 'const getsLetter = rules.deadLetterTopic !== undefined || range.lock?.holder.writesDeadLetters;',
     wrong: 'const getsLetter = rules.deadLetterTopic !== undefined;',
     guard: 'row 88: Q5',
-    known: workerLetters,
+    test: 'services/broker/src/shares/share-partition.simulation.test.ts',
   },
   {
     name: 'restart-the-sequence-at-a-load',
@@ -102,7 +98,7 @@ export const shareMutants: readonly Mutant[] = [
     line: 'return { ok: true, records: [headRecord(key, { ...head, leaderEpoch })] };',
     wrong: 'return { ok: true, records: [headRecord(key, { ...head, leaderEpoch, sequence: 0 })] };',
     guard: 'Q6',
-    known: brokerLetters,
+    workload: 'share-group',
   },
   {
     name: 'apply-the-write-of-a-replaced-leader',
@@ -118,7 +114,7 @@ export const shareMutants: readonly Mutant[] = [
     line: 'const committed = new CommittedBatches(aborted);',
     wrong: 'const committed = new CommittedBatches([]);',
     guard: 'Q1, T5',
-    known: brokerLetters,
+    test: 'services/broker/src/shares/share-partition.simulation.test.ts',
   },
   {
     name: 'sleep-through-new-records',
@@ -142,7 +138,7 @@ export const shareMutants: readonly Mutant[] = [
     line: "(suspect && offerOf('suspect', suspect.firstOffset, 1)) ??",
     wrong: '',
     guard: 'Q7',
-    known: workerLetters,
+    test: 'services/broker/src/shares/core/share-state.property.test.ts',
   },
   {
     name: 'count-a-postponement',
@@ -174,7 +170,7 @@ export const shareMutants: readonly Mutant[] = [
     line: 'this.deadJobs.add({ offset, state, cause, hasLetter, deliveryCount, diedAtSeconds });',
     wrong: '',
     guard: 'Q8',
-    known: brokerLetters,
+    workload: 'share-group',
   },
   {
     name: 'retry-a-whole-page',
@@ -182,7 +178,7 @@ export const shareMutants: readonly Mutant[] = [
     line: 'const marked = jobs.map((job) => (isNamed(job) ? requeued(job) : job));',
     wrong: "const marked = jobs.map((job) => (job.state === 'dead' ? requeued(job) : job));",
     guard: 'Q8',
-    known: brokerLetters,
+    test: 'services/broker/src/shares/core/dead-jobs.test.ts',
   },
   {
     name: 'store-no-slot-for-a-retried-job',
@@ -190,7 +186,7 @@ export const shareMutants: readonly Mutant[] = [
     line: 'this.#changed.add(admitted);',
     wrong: '',
     guard: 'Q1, Q8',
-    known: brokerLetters,
+    test: 'services/broker/src/shares/core/share-state.property.test.ts',
   },
   {
     name: 'confirm-a-retry-before-its-write',
@@ -198,6 +194,14 @@ export const shareMutants: readonly Mutant[] = [
     line: 'isComplete = state.retry(remaining);',
     wrong: 'if (state.retry(remaining)) return undefined;',
     guard: 'Q8',
-    known: brokerLetters,
+    test: 'tests/simulation/sdk/dead-jobs.test.ts',
+  },
+  {
+    name: 'follow-the-noise-of-a-corrected-clock',
+    file: 'services/broker/src/replication/checked-clock.ts',
+    line: 'const isNoise = Math.abs(offsets.earliestMs - (this.#certainOffsetMs ?? Number.POSITIVE_INFINITY)) < noiseMsMax;',
+    wrong: 'const isNoise = false;',
+    guard: 'Q4',
+    test: 'services/broker/src/replication/checked-clock.test.ts',
   },
 ];

@@ -20,3 +20,8 @@ export function withWrongLine({ name, file, line, wrong }: WrongLine, text: stri
   lines[index] = wrong;
   return lines.join('\n');
 }
+
+/** Whether a failure shows that the wrong line cannot run, which says nothing about the wrong rule. */
+export function isBrokenLine(message: string): boolean {
+  return /ReferenceError|SyntaxError|is not defined|is not a function/.test(message);
+}

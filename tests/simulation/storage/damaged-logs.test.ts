@@ -1,4 +1,5 @@
 import type { Broker } from '@naru/broker';
+import { Client } from '@naru/client';
 import { describe, expect, test } from 'vitest';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { readAll, replicaBytes, SequentialProducer } from '../workload.ts';
@@ -95,6 +96,21 @@ describe('a replica whose stored log is damaged (rows 21, 57, 58)', () => {
     run.cluster.crashBroker(run.victim);
     await run.cluster.restartBroker(run.victim);
     await expectWhole(run);
+  });
+
+  test('a broker that deletes the damaged log of a removed replica at startup no longer registers it', async () => {
+    const { cluster, victim, producer } = await damaged(22, 'follower');
+    const { sim } = cluster;
+    await sim.complete(producer.stop());
+    cluster.crashBroker(victim);
+    const replicas = cluster.brokerIds.filter((id) => id !== victim);
+    const { runtime } = cluster.client;
+    const admin = new Client({ bootstrapServers: `b${replicas[0]}:9092`, runtime, logger: false }).admin();
+    await sim.complete(admin.alterPartitionReassignments([{ topic, partition: 0, replicas }]).orThrow());
+    await sim.runFor(1_000);
+    await cluster.restartBroker(victim);
+    await sim.runFor(1_000);
+    expect(cluster.broker(victim).publisher.image.brokers.get(victim)?.damaged.size).toBe(0);
   });
 
   test('a follower keeps its damaged log for as long as the ISR names it', async () => {

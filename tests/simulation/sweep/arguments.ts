@@ -9,7 +9,7 @@ npm run sim -- --seed 7 [--trace | --minimise] [--mutant NAME]             play 
                       the code plays other seeds, and a failure can be repeated
                       Seeds above 2000000000 have a share group, above 3000000000 a backup, above 4000000000 scheduled
                       records, and above 5000000000 slow hosts. A sweep of lower seeds adds some of each
-   --kept             play the seeds that have failed before, instead of consecutive ones
+   --kept             the same as --seeds 8. Past faults are kept as tests with mutants, not as seeds
    --minutes 10       start no new seed after this time
    --workers 2        number of processes, default 2
    --transactions all|some
@@ -90,7 +90,7 @@ export function parseArguments(argv: readonly string[]): Command {
   return {
     kind: 'sweep',
     from: values.kept ? 'kept' : firstSeedOf(values.from),
-    seeds: seedsOf(values),
+    seeds: values.kept ? 8 : seedsOf(values),
     limitMs: limitMsOf(values.minutes),
     workers: wholeNumber('workers', values.workers ?? '2'),
     transactions,

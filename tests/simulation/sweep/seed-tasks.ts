@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import { filesOf } from '../../../scripts/ci/imports.ts';
 import { backupSeedsBase } from '../backup/parameters.ts';
 import { queueSeedsBase } from '../queues/parameters.ts';
-import { seedsThatFailed, seedsWithTransactionsThatFailed } from '../seeds.ts';
 import { type RunsWithTransactions, reminderSeedsBase, slowSeedsBase } from '../swarm/parameters.ts';
 import type { SeedTask } from './workers.ts';
 
@@ -31,8 +30,3 @@ export function* consecutiveSeeds(
     if (played % 12 === 0) yield { id: reminderSeedsBase + Math.floor((first + played) / 12), transactions };
   }
 }
-
-export const keptSeeds: readonly SeedTask[] = [
-  ...seedsThatFailed.map(({ seed }) => ({ id: seed, transactions: 'some' as const })),
-  ...seedsWithTransactionsThatFailed.map(({ seed }) => ({ id: seed, transactions: 'all' as const })),
-];

@@ -1,6 +1,6 @@
 import type { RunReport } from '../swarm/run.ts';
 import type { Sweep } from './arguments.ts';
-import { consecutiveSeeds, keptSeeds, seedOfCode } from './seed-tasks.ts';
+import { consecutiveSeeds, seedOfCode } from './seed-tasks.ts';
 import { activityOf, Summary, vacuityOf } from './summary.ts';
 import { TaskQueue } from './task-queue.ts';
 import { playInWorkers, type SeedTask } from './workers.ts';
@@ -34,8 +34,7 @@ export async function sweep(options: Sweep, signal: AbortSignal): Promise<boolea
     },
   });
   for (const line of summary.lines(performance.now() - startedMs)) console.log(line);
-  // The kept seeds lack some kinds of runs.
-  const vacuity = options.from === 'kept' ? undefined : vacuityOf(summary.seeds, activity, options.transactions);
+  const vacuity = vacuityOf(summary.seeds, activity, options.transactions);
   if (vacuity !== undefined) {
     console.log(`VACUOUS ${vacuity}`);
     // A sweep that was cut short can miss a rare fault by chance.
@@ -45,8 +44,8 @@ export async function sweep(options: Sweep, signal: AbortSignal): Promise<boolea
 }
 
 function select({ from, seeds, transactions }: Sweep): Iterable<SeedTask> {
-  if (from === 'kept') return keptSeeds;
-  const first = from === 'code' ? seedOfCode() : from;
+  if (from === 'kept') console.log('no seeds are kept any more: npm run sim:mutants checks the tests of past faults');
+  const first = from === 'code' ? seedOfCode() : from === 'kept' ? 1 : from;
   console.log(`seeds from ${first}, transactions in ${transactions} runs`);
   return consecutiveSeeds(first, seeds, transactions);
 }

@@ -106,7 +106,9 @@ test('a marker waits until the new coordinator of the group has loaded the offse
 });
 
 test('an offset does not expire while the next one is being replicated', async () => {
-  const stage = await TransactionStage.start(shortRetention);
+  // By default, a silent follower leaves the ISR before the offset is due.
+  const patient = { 'session.timeout.ms': 10_000, 'replica.handover.timeout.ms': 10_000 };
+  const stage = await TransactionStage.start({ ...shortRetention, ...patient });
   const { cluster, admin, controller, one, other } = stage;
   const { sim } = cluster;
   await stage.move(offsets, [one, other, controller]);
@@ -115,6 +117,7 @@ test('an offset does not expire while the next one is being replicated', async (
   stage.stallReplication();
   const commit = admin.alterGroupOffsets(group, [{ ...at, offset: 7n }]).orThrow();
   await sim.runFor(3_000);
+  expect(stage.replica(offsets, one).highWatermark, 'only the first offset is replicated').toBe(1);
   sim.network.healAll();
   await sim.complete(commit);
   await sim.runFor(500);

@@ -69,3 +69,20 @@ test('a stop completes and keeps the records if the disk fills up at any of its 
   }
   expect(warn).toHaveBeenCalledWith(expect.anything(), expect.stringContaining('too full to record a clean shutdown'));
 });
+
+test('row 56: a disk that fills up at any event of a quarantine causes only errors of storage', async () => {
+  const outcomes = new Set<string>();
+  for (let eventsCount = 0; !outcomes.has('quarantined'); eventsCount++) {
+    const { world, log, makeRoom } = await stage();
+    makeRoom();
+    const fullAt = world.simulation.eventCount + eventsCount;
+    const outcome = world.manager.quarantine(permit, log.topicId, 0).then(
+      () => 'quarantined',
+      (error) => error.name,
+    );
+    await world.simulation.runUntil(() => world.simulation.eventCount >= fullAt);
+    world.node.disk.fillUpAfter(0);
+    outcomes.add(await world.complete(outcome));
+  }
+  expect([...outcomes]).toEqual(['StorageError', 'quarantined']);
+});

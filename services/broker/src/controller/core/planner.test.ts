@@ -75,6 +75,14 @@ describe('the death of a leader', () => {
     expect(write?.after).toMatchObject({ leader: noLeader, isr: [members[1], members[2], members[3]], elr: [] });
   });
 
+  it('row 79: leaves a follower eligible whose session expired just before that of the leader', async () => {
+    const { cluster, members } = await threeInSync();
+    await set(cluster, { leader: 1, isr: [members[1] as Member, members[2] as Member] });
+    cluster.kill(2);
+    const { isr, elr } = decide(cluster, { minIsr: 1 })?.after ?? {};
+    expect([ids(isr), ids(elr)]).toEqual([[1], [2]]);
+  });
+
   it('elects uncleanly only when the topic allows it, and then no other replica counts as complete', async () => {
     const { cluster, members } = await threeInSync();
     await set(cluster, { leader: 1, isr: [members[1] as Member], elr: [] });

@@ -229,8 +229,13 @@ describe.each(['.journal', '.journalid'])(
       await expectSurvives(world, log, restore);
     });
 
-    test('that was truncated after a crash', async () => {
+    // A checkpoint switches the files. The next run overwrites the start of the first file anyway.
+    test.each([0, 1])('that was truncated after a crash, from journal file %i', async (file) => {
       const { world, log } = await started();
+      if (file === 1) {
+        await world.write(await world.leasedLog('other'));
+        await world.complete(world.manager.checkpoint());
+      }
       for (let i = 0; i < 3; i++) await world.write(log);
       const restore = world.backUp(suffix);
       const [mark] = world.pathsWith('.journalid');

@@ -46,3 +46,17 @@ test.each([
   world.node.crash();
   expect(await world.complete(lookUp(await world.open()))).toMatchObject({ offset: 1 });
 });
+
+test('indexes that are rebuilt up to a corrupt batch do not move the end of the active segment', async () => {
+  const world = new LogWorld('rebuilt');
+  const log = await world.open();
+  await world.complete(log.leaderEpochs.assign(1, 0));
+  for (let i = 0; i < 3; i++) append(log, 1_000);
+  await world.complete(log.flush());
+  const batchBytes = log.sizeBytes / 3;
+  world.node.disk.flipBit(world.path('00000000000000000000.log'), 8 * (2 * batchBytes - 1));
+  for (const segment of log.segments) await world.complete(segment.rebuildIndexes());
+  for (let i = 0; i < 2; i++) append(log, 1_000);
+  await world.complete(log.flush());
+  expect([log.logEndOffset, log.sizeBytes]).toEqual([5, 5 * batchBytes]);
+});

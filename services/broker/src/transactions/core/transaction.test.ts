@@ -124,6 +124,17 @@ test('an idle transactional id expires, and an ongoing transaction is aborted so
   expect(checkTimeout(transaction('complete-abort'), 101, 101).kind).toBe('expire');
 });
 
+test('T10: a producer that commits in its last epoch continues with a new producer id', () => {
+  const producer = { id: 1, epoch: 32_766 };
+  const decision = endTransaction(
+    transaction('ongoing', { producer }),
+    { producer, isCommit: true, protocol: 2 },
+    0,
+    9,
+  );
+  expect(decision).toMatchObject({ kind: 'write', answer: { id: 9, epoch: 0 } });
+});
+
 test('a producer whose last epoch has timed out continues with a new producer id', () => {
   const producer = { id: 1, epoch: 32_766 };
   const action = checkTimeout(transaction('ongoing', { producer }), timeoutMs, 0);

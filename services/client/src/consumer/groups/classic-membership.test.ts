@@ -1,9 +1,17 @@
 import { encodeBatch } from '@naru/record';
-import { test } from 'vitest';
+import { onTestFinished, test, vi } from 'vitest';
+import { CoordinatorLink } from '../../cluster/coordinator-link.ts';
 import { ScriptedCluster } from '../../testing/scripted-cluster.ts';
 import { ScriptedGroups } from '../../testing/scripted-groups.ts';
 
 test('a frozen member that receives its removal and a successful join at the same time joins again', async () => {
+  // A member that retries without a pause would block the process, so that not even the time limit ends the test.
+  const { call } = CoordinatorLink.prototype;
+  const spy = vi.spyOn(CoordinatorLink.prototype, 'call');
+  spy.mockImplementation(function (this: CoordinatorLink, ...args) {
+    return spy.mock.calls.length > 1_000 ? new Promise(() => {}) : call.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
   const groups = new ScriptedGroups();
   const cluster = await ScriptedCluster.start(1, 1, (id) => groups.services(id));
   const { simulation } = cluster;
