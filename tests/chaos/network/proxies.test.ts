@@ -1,8 +1,9 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
-import { client } from '../../harness/faults/network.ts';
 import { ProxyNetwork } from './proxies.ts';
 
+/** Connections of unknown processes count as the usual client's, which would hide a failed lookup. */
+const client = 'broker-2';
 const endpoints = ['broker-1', client];
 const open: { close(): unknown }[] = [];
 afterEach(() => {

@@ -30,6 +30,8 @@ export class ProxyNetwork implements ChaosNetwork {
   readonly #pumps = new Set<Pump>();
   readonly #servers = new Map<ProxiedPort, Server>();
   readonly #sockets = new Set<Socket>();
+  /** The connections whose client has not been looked up yet, and what to do with the result. */
+  readonly #unidentified = new Map<Socket, (from: Endpoint) => void>();
 
   constructor(endpoints: readonly Endpoint[]) {
     this.#endpoints = endpoints;
@@ -107,7 +109,16 @@ export class ProxyNetwork implements ChaosNetwork {
     return direction;
   }
 
+  /** A lookup stops all proxies for milliseconds, so it waits until a fault needs it. */
+  #identifyClients(): void {
+    if (this.#unidentified.size === 0 || !this.#directions.values().some((one) => one.cut || one.delayMs > 0)) return;
+    const owners = ownersOfPorts(this.#pids);
+    for (const [socket, assign] of this.#unidentified) assign(owners.get(socket.remotePort ?? 0) ?? client);
+    this.#unidentified.clear();
+  }
+
   #changed(): void {
+    this.#identifyClients();
     for (const pump of this.#pumps) pump.update();
   }
 
@@ -124,17 +135,22 @@ export class ProxyNetwork implements ChaosNetwork {
   }
 
   #accept(to: Endpoint, port: number, near: Socket): void {
-    const from = ownerOf(near.remotePort ?? 0, this.#pids) ?? client;
     const far = connect({ host: this.listenHost(to), port, allowHalfOpen: true, noDelay: true });
     for (const socket of [near, far]) {
       this.#sockets.add(socket);
       socket.once('close', () => this.#sockets.delete(socket));
     }
-    const there = new Pump(near, far, this.#direction(from, to));
-    const back = new Pump(far, near, this.#direction(to, from));
+    const [there, back] = [new Pump(near, far), new Pump(far, near)];
+    this.#unidentified.set(near, (from) => {
+      there.direction = this.#direction(from, to);
+      back.direction = this.#direction(to, from);
+    });
+    near.once('close', () => this.#unidentified.delete(near));
+    this.#identifyClients();
     for (const pump of [there, back]) {
       this.#pumps.add(pump);
       pump.onEnd = () => this.#pumps.delete(pump);
+      pump.update();
     }
   }
 }
@@ -142,27 +158,25 @@ export class ProxyNetwork implements ChaosNetwork {
 /** Forwards the bytes of one direction of a connection. */
 class Pump {
   onEnd: () => void = () => {};
+  direction: Direction = { cut: false, delayMs: 0 };
   readonly #source: Socket;
   readonly #target: Socket;
-  readonly #direction: Direction;
   /** The queued data, in order, with its delivery time. Undefined bytes mark the end of the connection. */
   readonly #queue: { readonly atMs: number; readonly bytes: Buffer | undefined; readonly broken: boolean }[] = [];
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(source: Socket, target: Socket, direction: Direction) {
+  constructor(source: Socket, target: Socket) {
     this.#source = source;
     this.#target = target;
-    this.#direction = direction;
     source.on('data', (bytes) => this.#arrived(bytes, false));
     source.once('end', () => this.#arrived(undefined, false));
     source.once('error', () => this.#arrived(undefined, true));
     source.once('close', (failed) => this.#arrived(undefined, failed));
     target.on('drain', () => this.update());
-    this.update();
   }
 
   update(): void {
-    if (this.#direction.cut) {
+    if (this.direction.cut) {
       this.#source.pause();
       return;
     }
@@ -172,17 +186,17 @@ class Pump {
   }
 
   #arrived(bytes: Buffer | undefined, broken: boolean): void {
-    this.#queue.push({ atMs: performance.now() + this.#direction.delayMs, bytes, broken });
+    this.#queue.push({ atMs: performance.now() + this.direction.delayMs, bytes, broken });
     this.#deliver();
   }
 
   #deliver(): void {
-    if (this.#direction.cut) return;
+    if (this.direction.cut) return;
     for (;;) {
       const next = this.#queue[0];
       if (next === undefined) return;
       const waitMs = next.atMs - performance.now();
-      if (waitMs > 0 && this.#direction.delayMs > 0) {
+      if (waitMs > 0 && this.direction.delayMs > 0) {
         clearTimeout(this.#timer);
         this.#timer = setTimeout(() => this.#deliver(), waitMs);
         return;
@@ -204,20 +218,24 @@ class Pump {
   }
 }
 
-/** The endpoint of the process that has a socket bound to `port` of the loopback address. */
-function ownerOf(port: number, pids: ReadonlyMap<number, Endpoint>): Endpoint | undefined {
-  const inode = inodeOf(port);
-  if (inode === undefined) return undefined;
+/** The endpoints of the processes that have connected sockets, by the local port. */
+function ownersOfPorts(pids: ReadonlyMap<number, Endpoint>): Map<number, Endpoint> {
+  const byFile = new Map<string | undefined, Endpoint>();
   for (const [pid, endpoint] of pids) {
     try {
-      for (const name of readdirSync(`/proc/${pid}/fd`)) {
-        if (readLink(`/proc/${pid}/fd/${name}`) === `socket:[${inode}]`) return endpoint;
-      }
+      for (const name of readdirSync(`/proc/${pid}/fd`)) byFile.set(readLink(`/proc/${pid}/fd/${name}`), endpoint);
     } catch {
       // The process has exited.
     }
   }
-  return undefined;
+  const owners = new Map<number, Endpoint>();
+  // The columns are a number, the local and the remote address, the state and, as the tenth, the inode.
+  for (const line of readFileSync('/proc/net/tcp', 'utf8').split('\n')) {
+    const columns = line.trim().split(/\s+/);
+    const owner = byFile.get(`socket:[${columns[9]}]`);
+    if (owner !== undefined && columns[3] !== '0A') owners.set(Number(`0x${columns[1]?.slice(-4)}`), owner);
+  }
+  return owners;
 }
 
 function readLink(path: string): string | undefined {
@@ -226,14 +244,4 @@ function readLink(path: string): string | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** Reads /proc/net/tcp: local address, remote address, state, …, and the inode in the tenth column. */
-function inodeOf(port: number): string | undefined {
-  const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
-  for (const line of readFileSync('/proc/net/tcp', 'utf8').split('\n')) {
-    const columns = line.trim().split(/\s+/);
-    if (columns[1]?.endsWith(suffix) && columns[3] !== '0A' && columns[9] !== '0') return columns[9];
-  }
-  return undefined;
 }

@@ -1,4 +1,5 @@
 import { rmSync, writeFileSync } from 'node:fs';
+import { runTool } from '../../harness/processes.ts';
 import { type TestResult, writeReport } from '../../harness/report.ts';
 import type { ChaosOptions } from '../arguments.ts';
 import type { Cell } from '../cells.ts';
@@ -38,6 +39,8 @@ export class ChaosRun {
 
   async run(): Promise<void> {
     const { cells, limitMs, runs } = this.#options;
+    // In a new or changed checkout, all nodes would otherwise build the bundle at the same time.
+    await runTool('naru', ['--version']);
     const endMs = performance.now() + limitMs;
     let seed = this.#options.seed ?? Date.now() % 1_000_000;
     const runnable: { readonly cell: Cell; readonly library: string }[] = [];
