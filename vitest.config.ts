@@ -5,6 +5,17 @@ import { filesOfTiers, testFiles } from './scripts/test-tiers.ts';
 const { NARU_TEST_REPORT: json, NARU_TEST_JUNIT: junit } = process.env;
 const outputFile = { ...(json ? { json } : {}), ...(junit ? { junit } : {}) };
 
+/**
+ * By default, every 64 MB of new buffers start a full collection, which doubles the time of a simulation with large
+ * records. These options cause longer pauses instead, so the tiers with real clusters do not use them.
+ */
+const fewerCollections = [
+  '--initial-old-space-size=256',
+  '--external-memory-accounted-in-global-limit',
+  '--no-incremental-marking',
+  '--single-threaded-gc',
+];
+
 export default defineConfig(({ mode }) => ({
   test: {
     include: mode === 'test' ? [...testFiles] : filesOfTiers(...mode.split(',')),
@@ -16,7 +27,7 @@ export default defineConfig(({ mode }) => ({
     expect: { poll: { timeout: 20_000 } },
     pool: 'forks',
     // Simulations allocate many short-lived objects. A larger young generation saves a tenth of their time.
-    execArgv: ['--min-semi-space-size=32'],
+    execArgv: ['--min-semi-space-size=32', ...(mode === 'simulation' ? fewerCollections : [])],
     // Each process loads the sources once for all its files. A test must restore anything it replaces in a module.
     isolate: false,
     // By default, vitest leaves one processor idle.

@@ -65,6 +65,9 @@ export class FrameReader {
   /** Rest of the preface that must precede the first frame. */
   #expected: Uint8Array;
   #rest: Buffer = nothing;
+  /** What follows `#rest` in an incomplete frame. Joining each chunk at once would take quadratic time. */
+  readonly #later: Uint8Array[] = [];
+  #missingBytes = 0;
   #skip = 0;
 
   constructor(expected: Uint8Array, messageBytesMax: number, events: FrameEvents) {
@@ -80,8 +83,13 @@ export class FrameReader {
 
   /** Throws `FrameError`. */
   push(chunk: Uint8Array): void {
+    this.#missingBytes = Math.max(0, this.#missingBytes - chunk.length);
+    if (this.#missingBytes > 0) {
+      this.#later.push(chunk);
+      return;
+    }
     let bytes = Buffer.isBuffer(chunk) ? chunk : Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength);
-    if (this.#rest.length > 0) bytes = Buffer.concat([this.#rest, bytes]);
+    if (this.#rest.length > 0) bytes = Buffer.concat([this.#rest, ...this.#later.splice(0), bytes]);
     let position = this.#expected.length > 0 ? this.#readExpected(bytes) : 0;
     for (;;) {
       const skipped = Math.min(this.#skip, bytes.length - position);
@@ -118,7 +126,8 @@ export class FrameReader {
       return begin;
     }
     if (kind !== frameKinds.message && length > controlBytesMax) throw new FrameError('a control frame is too large');
-    if (bytes.length - begin < length) return position;
+    this.#missingBytes = Math.max(0, begin + length - bytes.length);
+    if (this.#missingBytes > 0) return position;
     this.#events.onFrame({ kind: kind as FrameKind, stream, payload: bytes.subarray(begin, begin + length) });
     return begin + length;
   }
