@@ -1,6 +1,6 @@
-import { deepStrictEqual } from 'node:assert/strict';
+import { deepStrictEqual, throws } from 'node:assert/strict';
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { beforeAll, describe, test } from 'vitest';
 import type { Layout } from './field-layout.ts';
 import type { Message } from './message.ts';
 import { allApis } from './messages/index.ts';
@@ -49,6 +49,13 @@ function decodesOrRejects(one: Case, bytes: Uint8Array): void {
   }
 }
 
+// The stacks of the expected errors would take a third of the time.
+beforeAll(() => {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 1;
+  return () => Object.assign(Error, { stackTraceLimit });
+});
+
 describe.each(cases)('$name', (one) => {
   const values = arbitraryMessage(one.message.fields, one.layout);
 
@@ -67,7 +74,7 @@ describe.each(cases)('$name', (one) => {
       fc.property(values, (value) => {
         const whole = encoded(one, value);
         for (let size = 0; size < Math.min(whole.length, 400); size++) {
-          expect(() => decoded(one, whole.subarray(0, size))).toThrow(ProtocolError);
+          throws(() => decoded(one, whole.subarray(0, size)), ProtocolError);
         }
       }),
       { numRuns: 3 },
@@ -76,13 +83,17 @@ describe.each(cases)('$name', (one) => {
 
   test('modified bytes are decoded or rejected with a ProtocolError', () => {
     const change = fc.tuple(fc.nat(), fc.integer({ min: 0, max: 255 }));
+    // A message costs much more to generate than to decode, so each is modified in several ways.
+    const ways = fc.array(fc.array(change, { minLength: 1, maxLength: 4 }), { minLength: 10, maxLength: 10 });
     fc.assert(
-      fc.property(values, fc.array(change, { minLength: 1, maxLength: 4 }), (value, changes) => {
-        const bytes = encoded(one, value);
-        for (const [at, byte] of changes) if (bytes.length > 0) bytes[at % bytes.length] = byte;
-        decodesOrRejects(one, bytes);
+      fc.property(values, ways, (value, all) => {
+        for (const changes of all) {
+          const bytes = encoded(one, value);
+          for (const [at, byte] of changes) if (bytes.length > 0) bytes[at % bytes.length] = byte;
+          decodesOrRejects(one, bytes);
+        }
       }),
-      { numRuns: 60 },
+      { numRuns: 6 },
     );
   });
 

@@ -1,3 +1,4 @@
+import { strictEqual } from 'node:assert/strict';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Fifo } from './fifo.ts';
@@ -28,7 +29,7 @@ test('behaves like an array for any number of items', () => {
             if (kind === 'push') {
               queue.push(next);
               model.push(next++);
-            } else expect(queue[kind]()).toBe(model[kind]());
+            } else strictEqual(queue[kind](), model[kind]());
           }
         }
         expect([...queue]).toEqual(model);

@@ -30,7 +30,7 @@ const bytes = fc
     fc.integer({ min: chunkBytesMin - 3, max: chunkBytesMin + 3 }),
     fc.constantFrom(20_000, 70_000),
   )
-  .map((length) => Uint8Array.from({ length }, (_, index) => (index * 7 + length) & 0xff));
+  .map((length) => new Uint8Array(length).map((_, index) => (index * 7 + length) & 0xff));
 
 const produceRequest: fc.Arbitrary<broker.ProduceRequest> = fc.record({
   correlationId: offset,

@@ -37,13 +37,16 @@ async function expectOnlyTruth(world: LogWorld, log: PartitionLog, held: Map<num
 
 describe.each(['clean', 'kill'] as const)('after a %s stop', (how) => {
   test('row 21, CORDS: a flipped bit in any file is detected or harmless, never served and never fatal', async () => {
-    const { world: original } = await stoppedLog(`files-${how}`, how);
+    const { world: original, held, end } = await stoppedLog(`files-${how}`, how);
+    const image = original.node.disk.image();
     const files = [...original.node.disk.files()].filter(([path]) => path.startsWith(`${dataDirectory}/topic-0/`));
     expect(files.length).toBeGreaterThan(6);
     for (const [path, size] of files) {
       const stride = Math.max(1, Math.floor((size * 8) / 40)) | 1;
       for (let bit = 0; bit < size * 8; bit += stride) {
-        const { world, held, end } = await stoppedLog(`files-${how}`, how);
+        const world = new LogWorld(`files-${how}`);
+        world.node.crash();
+        world.node.disk.restore(image);
         world.node.disk.flipBit(path, bit);
         await world.start();
         const [log] = [...world.manager.logs];

@@ -60,19 +60,14 @@ test('large calls beyond the budget are queued, small calls are admitted, and ca
 });
 
 test('calls beyond the limit of waiting ones fail with "unavailable", which clients retry', async () => {
-  const never = new AbortController().signal;
+  // Adding thousands of listeners to one signal takes quadratic time.
+  const never = () => new AbortController().signal;
   const runs: Promise<unknown>[] = [];
   for (let i = 0; i < 10_002; i++) {
     const answer = (): Promise<number> => new Promise((resolve) => running.push(() => resolve(i)));
-    runs.push(budget.calls.run(large, () => never, answer));
+    runs.push(budget.calls.run(large, never, answer));
   }
-  await expect(
-    budget.calls.run(
-      large,
-      () => never,
-      () => 0,
-    ),
-  ).rejects.toMatchObject({ code: 'unavailable' });
+  await expect(budget.calls.run(large, never, () => 0)).rejects.toMatchObject({ code: 'unavailable' });
   while (running.length > 0) {
     for (const answer of running.splice(0)) answer();
     await new Promise(setImmediate);

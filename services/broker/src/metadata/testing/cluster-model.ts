@@ -41,6 +41,7 @@ export class ClusterModel {
   }
 
   readonly #directories = new Map<number, string>();
+  #image = emptyImage;
 
   /** Registers a new incarnation, with the data directory of the previous one, and returns its epoch. */
   async start(brokerId: number, extra: Partial<BrokerIdentity> = {}): Promise<number> {
@@ -92,8 +93,10 @@ export class ClusterModel {
   }
 
   get image(): MetadataImage {
-    return applySnapshot(emptyImage, this.coordinator.snapshot(), this.coordinator.zxid, (error) => {
+    if (this.#image.zxid === this.coordinator.zxid) return this.#image;
+    this.#image = applySnapshot(emptyImage, this.coordinator.snapshot(), this.coordinator.zxid, (error) => {
       throw error;
     });
+    return this.#image;
   }
 }

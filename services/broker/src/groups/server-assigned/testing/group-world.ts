@@ -64,7 +64,7 @@ export class ServerAssignedGroupWorld {
     ['b', { id: 'idB', partitions: 3 }],
   ]);
   /** Replicated records. */
-  readonly log: ConsumerGroupRecord[] = [];
+  readonly #committed = new CommittedState();
   group: ServerAssignedGroup;
   /** The log rejects all writes. */
   isRefusing = false;
@@ -246,13 +246,13 @@ export class ServerAssignedGroupWorld {
   commitWrite(): void {
     const write = this.#writes.shift();
     if (write === undefined) return;
-    this.log.push(...write.records);
+    this.#commit(write);
     if (write.member !== undefined && write.answer !== undefined) this.#answered(write.member, write.answer);
   }
 
   /** Another coordinator takes over, with the first `survivors` pending writes in its log. */
   failOver(survivors: number): void {
-    for (const { records } of this.#writes.splice(0).slice(0, survivors)) this.log.push(...records);
+    for (const write of this.#writes.splice(0).slice(0, survivors)) this.#commit(write);
     for (const member of this.members) member.waiting = false;
     // The delayed heartbeats were sent to the former coordinator.
     this.#delayed = [];
@@ -263,10 +263,12 @@ export class ServerAssignedGroupWorld {
 
   /** The group as a new coordinator restores it from the log (G8). */
   replayed(): ServerAssignedGroup {
-    const committed = new CommittedState();
-    for (const record of this.log) committed.apply(record);
-    const records = committed.serverAssignedGroups.get(groupId)?.records(groupId) ?? [];
+    const records = this.#committed.serverAssignedGroups.get(groupId)?.records(groupId) ?? [];
     return ServerAssignedGroup.restore(groupId, records, this.#settings, this.#catalog, this.nowMs);
+  }
+
+  #commit({ records }: PendingWrite): void {
+    for (const record of records) this.#committed.apply(record);
   }
 
   #execute(
