@@ -4,7 +4,14 @@ import type { Logger } from '@naru/observability';
 import { silentLogger } from '@naru/observability';
 import { brokerMethods, createRpc } from '@naru/rpc';
 import { type Runtime, withDescriptorBudget } from '@naru/runtime';
-import { createSimulation, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
+import {
+  createSimulation,
+  type Delay,
+  diskTimesDefault,
+  networkDelayDefault,
+  type SimulatedNode,
+  type Simulation,
+} from '@naru/runtime/simulated';
 import '../harness/unexpected-errors.ts';
 
 export interface ClusterOptions {
@@ -16,6 +23,11 @@ export interface ClusterOptions {
   readonly racks?: readonly string[];
   /** The budget of file descriptors of each broker; default: no budget. */
   readonly openFilesMax?: number;
+  /**
+   * Multiplies the delays of the network and the disks. A client that always has a request in flight then sends fewer
+   * requests while the test waits for a timeout, and a fault is as likely to interrupt one.
+   */
+  readonly slowdown?: number;
   /** Changes the runtime of each broker. */
   readonly wrap?: (runtime: Runtime) => Runtime;
   readonly logger?: (name: string) => Logger;
@@ -40,7 +52,10 @@ export class SimulatedCluster {
 
   private constructor(options: ClusterOptions) {
     this.#options = options;
-    this.sim = createSimulation({ seed: options.seed });
+    const { seed, slowdown = 1 } = options;
+    const slowed = ({ minMs, meanMs }: Delay): Delay => ({ minMs: slowdown * minMs, meanMs: slowdown * meanMs });
+    const diskTimes = { operation: slowed(diskTimesDefault.operation), sync: slowed(diskTimesDefault.sync) };
+    this.sim = createSimulation({ seed, networkDelay: slowed(networkDelayDefault), diskTimes });
     this.client = this.sim.addNode('client');
     for (let id = 1; id <= (options.coordinators ?? 3); id++)
       this.#coordinatorNodes.set(id, this.sim.addNode(`c${id}`));

@@ -1,16 +1,17 @@
 import * as current from '@naru/streams';
 import { expect, test } from 'vitest';
+import { testSeeds } from '../harness/test-seeds.ts';
 import { expectedOf, orderCases, outcomeOf } from './call-order.ts';
 import { countedIn, keptCount, runCases } from './outlier-runs.ts';
 import { text, World } from './simulated-world.ts';
 
-const cases = Array.from({ length: Number(process.env.NARU_ROUNDS ?? 2) }, (_, seed) => orderCases(seed)).flat();
+const cases = testSeeds([0], 'NARU_ROUNDS').flatMap(orderCases);
 
 test.each(cases)('functions are called in time order: $input, $clock, $source, $sequel, seed $seed', async (given) => {
   expect(await outcomeOf(given, current)).toEqual(expectedOf(given));
 });
 
-const runs = Array.from({ length: Number(process.env.NARU_ROUNDS ?? 1) }, (_, seed) => runCases(seed)).flat();
+const runs = testSeeds([0], 'NARU_ROUNDS').flatMap(runCases);
 
 test.each(runs)('$length outliers make nothing late: $shape, $clock, seed $seed', async (given) => {
   expect(await countedIn(given, current)).toBe(keptCount);
@@ -86,7 +87,8 @@ test.each([
     await world.write('a', ...Array.from({ length: 6_000 }, () => at(50, 'burst')));
     await world.write('b', at(1));
     await world.run(
-      listing((stream) => stream.filter(({ value }) => seen.push(value) > 0)),
+      // Each record rewrites the list of its window, so the values are left out.
+      listing((stream) => stream.filter(({ value }) => seen.push(value) > 0).mapValues(() => '')),
       { maxTaskIdle },
     );
     await world.settle();

@@ -1,8 +1,9 @@
 import * as current from '@naru/streams';
 import { expect, test } from 'vitest';
+import { testSeeds } from '../harness/test-seeds.ts';
 import { type LifeCase, LifeRun, lifeCases } from './changing-input.ts';
 
-const cases = Array.from({ length: Number(process.env.NARU_ROUNDS ?? 1) }, (_, seed) => lifeCases(seed)).flat();
+const cases = testSeeds([0], 'NARU_ROUNDS').flatMap(lifeCases);
 
 async function expectPlainCount(run: LifeRun): Promise<void> {
   await run.world.sim.runFor(10_000);

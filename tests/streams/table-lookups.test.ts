@@ -1,8 +1,9 @@
 import * as current from '@naru/streams';
 import { expect, test } from 'vitest';
+import { testSeeds } from '../harness/test-seeds.ts';
 import { lookupCases, restartWithBacklog } from './table-lookups.ts';
 
-const cases = Array.from({ length: Number(process.env.NARU_ROUNDS ?? 1) }, (_, seed) => lookupCases(seed)).flat();
+const cases = testSeeds([0], 'NARU_ROUNDS').flatMap(lookupCases);
 
 test.each(cases)('every event of a backlog is counted after $join with $clock: seed $seed', async (given) => {
   const run = await restartWithBacklog(given, current);

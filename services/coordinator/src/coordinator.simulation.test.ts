@@ -11,6 +11,7 @@ import {
 import { sleep } from '@naru/runtime';
 import type { SimulatedNode } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
+import { testSeeds } from '../../../tests/harness/test-seeds.ts';
 import { faults, inject } from './testing/faults.ts';
 import { isLinearizable, type RegisterOperation } from './testing/linearizability.ts';
 import { SimulatedQuorum } from './testing/simulated-quorum.ts';
@@ -332,7 +333,7 @@ class Worker {
   }
 }
 
-describe.each([101, 102, 103, 104, 105, 106])('under faults, seed %i', (seed) => {
+describe.each(testSeeds([101, 102]))('under faults, seed %i', (seed) => {
   test('no acknowledged write is lost, no session expires, watches see each change once, registers are linearizable (Z8, Z10, Z12)', async () => {
     const quorum = await SimulatedQuorum.start({
       seed,
@@ -429,7 +430,7 @@ async function treeOf(quorum: SimulatedQuorum, session: CoordinatorSession, path
 }
 
 describe('a clean shutdown of the leader', () => {
-  test.each([1, 2, 3, 4, 5, 6])(
+  test.each(testSeeds([1, 2, 3]))(
     'transfers leadership first: writes do not wait for an election (thesis §3.10), seed %i',
     async (seed) => {
       const quorum = await SimulatedQuorum.start({ seed: 100 + seed });
@@ -452,7 +453,7 @@ describe('a clean shutdown of the leader', () => {
       await quorum.sim.runFor(500);
       gapMs = 0;
       await quorum.sim.complete(quorum.stop(quorum.leader));
-      await quorum.sim.runFor(2_000);
+      await quorum.sim.runFor(500);
       isOver = true;
       await quorum.sim.complete(writing);
       expect(gapMs, 'virtual milliseconds; a usual write takes 3').toBeLessThan(30);

@@ -1,9 +1,10 @@
 import { transferLeadership } from '@naru/coordinator-client';
 import type { ProcessLoad } from '@naru/service-process';
 import { describe, expect, test } from 'vitest';
+import { testSeeds } from '../../../tests/harness/test-seeds.ts';
 import { SimulatedQuorum, type SimulatedQuorumOptions } from './testing/simulated-quorum.ts';
 
-const seeds = Array.from({ length: Number(process.env.FAILOVER_SEEDS ?? 2) }, (_, index) => index + 1);
+const seeds = testSeeds([1]);
 const change = [{ kind: 'set-data', path: '/mine', data: new Uint8Array() }] as const;
 
 type Fault = (quorum: SimulatedQuorum, id: number) => void;

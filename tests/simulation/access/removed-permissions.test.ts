@@ -3,6 +3,7 @@ import { brokerMethods, type RpcChannel, type RpcStream, type broker as wire } f
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { MetadataPropagation } from '../../../services/broker/src/requests/admin/metadata-propagation.ts';
 import { AclAuthorizer } from '../../../services/broker/src/security/acl-authorizer.ts';
+import { testSeeds } from '../../harness/test-seeds.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { batchOf } from './access-world.ts';
 import { Acls, everythingBut } from './acls.ts';
@@ -124,7 +125,7 @@ function lateWrites({ writes, withoutRight }: Race): readonly Write[] {
 
 const isDone = ({ errorCode }: Write): boolean => errorCode === errorCodes.NONE;
 
-test.each([1, 2, 3])('a revoked permission is revoked on all brokers (S1, S2): seed %i', async (seed) => {
+test.each(testSeeds([1]))('a revoked permission is revoked on all brokers (S1, S2): seed %i', async (seed) => {
   const race = await Race.run(seed);
   const late = lateWrites(race);
   expect(late.length).toBeGreaterThan(rounds);

@@ -1,6 +1,7 @@
-// Nodes exchange their addresses. NARU_SEEDS=200 plays more of the generated cases.
+// Nodes exchange their addresses.
 import { SeededRandom } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
+import { testSeeds } from '../../harness/test-seeds.ts';
 import { sdkProtocols } from '../sdk/sdk-stage.ts';
 import { pick } from '../swarm/parameters.ts';
 import { AddressStage, brokerNames, coordinatorNames, partitions, readFromAll, sendToAll } from './stage.ts';
@@ -152,7 +153,7 @@ test('coordinators that reach each other under wrong names say so', async () => 
   expect(coordinators[0]?.status().trouble).toContain('leads to coordinator 2 instead of coordinator 3');
 });
 
-const seeds = Array.from({ length: Number(process.env.NARU_SEEDS ?? 2) }, (_, index) => index + 1);
+const seeds = testSeeds([1, 2]);
 
 test.each(seeds)('two clusters stay apart and recover from random exchanges, seed %i', async (seed) => {
   const random = new SeededRandom(`exchanges ${seed}`);

@@ -1,6 +1,7 @@
 import { Client, UnrecoverableError } from '@naru/client';
 import { describe, expect, test } from 'vitest';
 import { reportFindings } from '../../../services/cli/src/doctor/report-findings.ts';
+import { testSeeds } from '../../harness/test-seeds.ts';
 import { LossStage, place } from './loss-stage.ts';
 
 test('retention is counted once for groups without members, through crashes and a power loss', async () => {
@@ -137,7 +138,7 @@ test('records that compaction has replaced are no loss', async () => {
   expect(await stage.lost('g', 'queue')).toEqual([2, 2]);
 });
 
-const seeds = Array.from({ length: Number(process.env.NARU_LOSS_SEEDS ?? 3) }, (_, i) => i + 1);
+const seeds = testSeeds([1, 2, 3]);
 
 test.for(seeds)(
   'among transactions, the loss is what a read_committed consumer had received: seed %i',

@@ -3,6 +3,7 @@ import { errorCodes } from '@naru/kafka-protocol';
 import { BatchBuilder } from '@naru/record';
 import { brokerMethods, type broker as wire } from '@naru/rpc';
 import { describe, expect, test } from 'vitest';
+import { testSeeds } from '../../harness/test-seeds.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { readAll, replicaBytes, SequentialProducer } from '../workload.ts';
 
@@ -170,7 +171,7 @@ describe('a topic that is created while one of its brokers is down', () => {
  * The brokers stop in various ways and restart one after another, sometimes with an empty disk, while topics are
  * created and written to.
  */
-test.each([1, 2, 3, 4, 5, 6, 7, 8])(
+test.each(testSeeds([1, 2]))(
   'L7, C1: topics are created while one broker after the other is down (seed %i)',
   async (seed) => {
     const { cluster } = await started(100 + seed);

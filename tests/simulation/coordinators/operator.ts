@@ -8,7 +8,7 @@ export class Operator {
   readonly cluster: SimulatedCluster;
   readonly client: Client;
 
-  private constructor(cluster: SimulatedCluster) {
+  constructor(cluster: SimulatedCluster) {
     this.cluster = cluster;
     const bootstrapServers = cluster.brokerIds.map((id) => `b${id}:9092`);
     this.client = new Client({ bootstrapServers, runtime: cluster.client.runtime, logger: false });

@@ -7,6 +7,8 @@ import {
 } from '@naru/coordinator';
 import { forceElection } from '@naru/coordinator-client';
 import { expect, test } from 'vitest';
+import { testSeeds } from '../../harness/test-seeds.ts';
+import { SimulatedCluster } from '../simulated-cluster.ts';
 import { readAll, replicaBytes, SequentialProducer } from '../workload.ts';
 import { Operator } from './operator.ts';
 
@@ -191,13 +193,13 @@ test('a working quorum, a snapshot of another cluster and a damaged snapshot are
   }
 });
 
-const seeds = Array.from({ length: Number(process.env.NARU_RESTORE_SEEDS ?? 4) }, (_, seed) => seed);
+const seeds = testSeeds([0, 1]);
 
 test.each(seeds)(
   'no acknowledged record is lost when nodes fail before and during a restore, seed %i',
   async (seed) => {
-    const operator = await Operator.start(seed, seed % 3 === 0 ? noBackup : {});
-    const { cluster } = operator;
+    const cluster = await SimulatedCluster.start({ seed, slowdown: 5, brokerConfig: seed % 3 === 0 ? noBackup : {} });
+    const operator = new Operator(cluster);
     const { sim } = cluster;
     const random = sim.random.fork('faults');
     await operator.create('old', [[1, 2, 3]], { 'min.insync.replicas': '2' });

@@ -1,5 +1,6 @@
 import { describe, test } from 'vitest';
-import { sessionTimeoutMs, sweepGroups, sweepSeeds } from './group-sweep.ts';
+import { testSeeds } from '../../harness/test-seeds.ts';
+import { sessionTimeoutMs, sweepGroups } from './group-sweep.ts';
 
 /**
  * Seeds in which a member was paused during a cooperative join (3), or was paused or cut off while it closed and its
@@ -9,8 +10,7 @@ const onceFailed = [3, 83, 102, 116, 124];
 const strategies = ['range', 'cooperative-sticky', 'sticky'] as const;
 
 describe('consumer groups under faults', () => {
-  // GROUP_SEEDS=1000-1200 runs other seeds.
-  test.each(sweepSeeds(onceFailed))(
+  test.each(testSeeds(onceFailed))(
     'every record is processed, no partition has two owners, and the group recovers (G1, G6), seed %i',
     (seed) =>
       sweepGroups(`groups-${seed}`, (random) => ({

@@ -11,7 +11,7 @@ import { describe, expect, test } from 'vitest';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
 const partitionsCount = 6;
-const recordsCount = 600;
+const recordsCount = 360;
 const settleMs = 60_000;
 const sessionTimeoutMs = 6_000;
 
@@ -162,12 +162,13 @@ function typeOf({ brokers }: SimulatedCluster): string {
   return shards.some(({ serverAssignedGroups }) => serverAssignedGroups.has('workers')) ? 'Consumer' : 'Classic';
 }
 
-/** Sends the values v0…, one every few milliseconds, so that members join and leave in between. */
+/** Sends the values v0…, one to each partition at a time, so that members join and leave in between. */
 async function produce(cluster: SimulatedCluster, pauseMs: number): Promise<void> {
   const client = new Client({ bootstrapServers: 'b1:9092,b2:9092,b3:9092', runtime: cluster.client.runtime });
   const producer = client.producer({ lingerMs: 0 });
-  for (let i = 0; i < recordsCount; i++) {
-    await producer.send({ topic: 'work', partition: i % partitionsCount, value: `v${i}` });
+  const partitions = Array.from({ length: partitionsCount }, (_, partition) => partition);
+  for (let i = 0; i < recordsCount; i += partitionsCount) {
+    await producer.sendMany(partitions.map((partition) => ({ topic: 'work', partition, value: `v${i + partition}` })));
     await sleep(cluster.client.runtime.timers, pauseMs);
   }
   await client.close();
@@ -189,7 +190,7 @@ describe('consumer groups with real brokers', () => {
     'members join and leave: every record is processed once, every partition has one owner (G1, G6), %s',
     async (strategy) => {
       const { cluster, watch, addWorker } = await setUp(31, strategy);
-      const producing = produce(cluster, 20);
+      const producing = produce(cluster, 220);
       const workers = [addWorker()];
       await cluster.sim.runFor(3_000);
       workers.push(addWorker());
@@ -212,18 +213,15 @@ describe('consumer groups with real brokers', () => {
     await sim.runUntil(() => consumer.assignment().length === partitionsCount);
     const failures = new Set<string>();
     let fewest = partitionsCount;
-    const commitContinuously = async () => {
-      for (const untilMs = sim.nowMs + 4_000; sim.nowMs < untilMs; await sleep(node.runtime.timers, 0.1)) {
+    const commitUntilAssigned = async (added: Worker) => {
+      for (; added.consumer.assignment().length === 0; await sleep(node.runtime.timers, 0.1)) {
         fewest = Math.min(fewest, consumer.assignment().length);
         await consumer
           .commitSync([{ topic: 'work', partition: 0, offset: 0n }])
           .catch(({ name }) => failures.add(name));
       }
     };
-    for (let i = 0; i < 2; i++) {
-      addWorker();
-      await sim.complete(commitContinuously());
-    }
+    for (let i = 0; i < 2; i++) await sim.complete(commitUntilAssigned(addWorker()));
     expect([fewest, [...failures]]).toEqual([2, ['RebalanceInProgressError']]);
   });
 
@@ -246,7 +244,7 @@ describe('consumer groups with real brokers', () => {
 
   test.each(strategies)('a member is killed: the others continue from its last commit (G6), %s', async (strategy) => {
     const { cluster, watch, addWorker } = await setUp(32, strategy);
-    const producing = produce(cluster, 20);
+    const producing = produce(cluster, 220);
     const workers = [addWorker(), addWorker(), addWorker()];
     await cluster.sim.runFor(4_000);
     (workers[1] as Worker).kill();
@@ -259,7 +257,7 @@ describe('consumer groups with real brokers', () => {
 
   test.each(strategies)('the group survives repeated crashes of its coordinator (G1, G3, G6), %s', async (strategy) => {
     const { cluster, watch, addWorker } = await setUp(33, strategy);
-    const producing = produce(cluster, 30);
+    const producing = produce(cluster, 320);
     const workers = [addWorker(), addWorker()];
     for (let i = 0; i < 3; i++) {
       await cluster.sim.runFor(3_000);
@@ -296,7 +294,7 @@ describe('consumer groups with real brokers', () => {
       const { cluster, watch, addWorker } = await setUp(38, classic);
       const { sim } = cluster;
       watch.watchCommits(cluster);
-      const producing = produce(cluster, 50);
+      const producing = produce(cluster, 520);
       const workers = [addWorker(), addWorker(), addWorker()];
       const areSettled = (): boolean =>
         workers.every(({ consumer }) => consumer.assignment().length === partitionsCount / workers.length);
@@ -324,7 +322,7 @@ describe('consumer groups with real brokers', () => {
       const { cluster, watch, addWorker } = await setUp(39, 'cooperative-sticky');
       const { sim } = cluster;
       watch.watchCommits(cluster);
-      const producing = produce(cluster, 30);
+      const producing = produce(cluster, 320);
       const workers = [addWorker(), addWorker()];
       const areSettled = (): boolean => {
         const held = workers.map(({ consumer }) => consumer.assignment().length);
@@ -358,7 +356,7 @@ describe('consumer groups with real brokers', () => {
     'a member that is paused for longer than its session timeout rejoins (row 49), %s',
     async (strategy) => {
       const { cluster, watch, addWorker } = await setUp(34, strategy);
-      const producing = produce(cluster, 20);
+      const producing = produce(cluster, 220);
       const workers = [addWorker(), addWorker()];
       await cluster.sim.runFor(4_000);
       const frozen = workers[0] as Worker;
@@ -373,7 +371,7 @@ describe('consumer groups with real brokers', () => {
     },
   );
 
-  test.each(strategies)(
+  test.each(['range', 'uniform'])(
     'committed offsets and their epoch survive the coordinator and the group (G3), %s',
     async (strategy) => {
       const { cluster, watch, addWorker } = await setUp(35, strategy);

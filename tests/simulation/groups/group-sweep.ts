@@ -218,13 +218,6 @@ type MemberOptions = ConsumerOptions<Buffer, Buffer>;
 /** Client options of the members, drawn from the seed: either the same for all, or drawn again for each start. */
 export type DrawOptions = (random: Random) => MemberOptions | (() => MemberOptions);
 
-/** The seeds `START-END` from the environment, or those that once failed. */
-export function sweepSeeds(onceFailed: readonly number[]): readonly number[] {
-  const range = process.env.GROUP_SEEDS?.split('-').map(Number) as [number, number] | undefined;
-  if (range === undefined) return onceFailed;
-  return Array.from({ length: range[1] - range[0] + 1 }, (_, i) => range[0] + i);
-}
-
 /**
  * Runs a group, its connections and its coordinators under faults. Afterwards no record was skipped, no partition had
  * two owners, and the group is stable (G1, G6).

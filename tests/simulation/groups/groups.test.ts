@@ -1,6 +1,7 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { groupMethods, type groups } from '@naru/rpc';
 import { describe, expect, test } from 'vitest';
+import { testSeeds } from '../../harness/test-seeds.ts';
 import { checkGroupsAreTheirLogs } from '../checkers/groups.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { GroupHistory, GroupMember } from './group-member.ts';
@@ -116,7 +117,7 @@ describe('a group distributes its partitions and keeps its offsets (G1-G3)', () 
     await check(run);
   });
 
-  test.each([3, 4, 5, 6])('when its coordinator is killed repeatedly (rows 50, 51; seed %i)', async (seed) => {
+  test.each(testSeeds([3, 4]))('when its coordinator is killed repeatedly (rows 50, 51; seed %i)', async (seed) => {
     const run = await start(seed, 3);
     for (let round = 0; round < 3; round++) {
       const { nodeId } = await coordinator(run.cluster);

@@ -1,6 +1,7 @@
 import type { ConsumerOptions } from '@naru/client';
 import { describe, test } from 'vitest';
-import { sessionTimeoutMs, sweepGroups, sweepSeeds } from './group-sweep.ts';
+import { testSeeds } from '../../harness/test-seeds.ts';
+import { sessionTimeoutMs, sweepGroups } from './group-sweep.ts';
 
 const classic = { sessionTimeoutMs, heartbeatIntervalMs: 500, rebalanceTimeoutMs: 10_000 };
 const kinds: readonly ConsumerOptions<Buffer, Buffer>[] = [
@@ -13,8 +14,7 @@ const eager: readonly ConsumerOptions<Buffer, Buffer>[] = kinds.map((kind) => {
 });
 
 describe('a group whose members repeatedly change their protocol, under faults (KIP-848)', () => {
-  // GROUP_SEEDS=1000-1200 runs other seeds.
-  test.each(sweepSeeds([1, 2, 3, 2_151, 3_123, 3_168]))(
+  test.each(testSeeds([1, 2, 3, 2_151, 3_123, 3_168]))(
     'every record is processed, no partition has two owners, and the group recovers (G1, G6), seed %i',
     (seed) =>
       sweepGroups(`migration-${seed}`, (random) => {

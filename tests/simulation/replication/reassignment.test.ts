@@ -16,7 +16,7 @@ interface Run {
 /** Six brokers. The partition is on three of them and will be moved to the other three, under load. */
 async function started(seed: number): Promise<Run> {
   const brokerConfig = { 'replica.lag.time.max.ms': 2_000, 'session.timeout.ms': 2_000 };
-  const cluster = await SimulatedCluster.start({ seed, brokers: 6, brokerConfig });
+  const cluster = await SimulatedCluster.start({ seed, brokers: 6, slowdown: 8, brokerConfig });
   await cluster.createTopic(topic, 1, 3, { 'min.insync.replicas': '2' });
   await cluster.untilLed(topic, 0);
   const producer = new SequentialProducer(cluster, topic, 0);
@@ -100,7 +100,7 @@ describe('reassignment of a partition under load (KIP-455, row 13)', () => {
     await expectMoved(run, run.target);
   });
 
-  test.each([0, 5, 20, 60, 150, 400])(
+  test.each([0, 40, 160, 480, 1_200])(
     'another controller completes it when the first one crashes %i ms after the request',
     async (afterMs) => {
       const run = await started(14 + afterMs);

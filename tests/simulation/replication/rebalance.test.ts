@@ -11,7 +11,7 @@ const drain: RebalanceGoal = { kind: 'drain', brokers: [2] };
 /** Four brokers. Eight partitions of 200 kB are on the first three. */
 async function started(seed: number, factor = 3) {
   const brokerConfig = { 'replica.lag.time.max.ms': 2_000, 'session.timeout.ms': 2_000, 'min.insync.replicas': 2 };
-  const cluster = await SimulatedCluster.start({ seed, brokers: 4, coordinators: 1, brokerConfig });
+  const cluster = await SimulatedCluster.start({ seed, brokers: 4, coordinators: 1, slowdown: 5, brokerConfig });
   const { sim } = cluster;
   const run = <Result>(promise: Promise<Result>): Promise<Result> => sim.complete(promise);
   const client = new Client({ bootstrapServers: 'b1:9092,b3:9092', runtime: cluster.client.runtime });

@@ -3,12 +3,13 @@ import { runInNewContext } from 'node:vm';
 import { Client } from '@naru/client';
 import { SeededRandom } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
+import { testSeeds } from '../../harness/test-seeds.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { replicaBytes } from '../workload.ts';
 
 const topic = 'events';
 const slowId = 3;
-const seeds = Array.from({ length: Number(process.env.NARU_SEEDS ?? 12) }, (_, seed) => seed);
+const seeds = testSeeds([0, 1, 2, 3]);
 
 test('the replicas of deleted topics leave the memory', async () => {
   const cluster = await SimulatedCluster.start({ seed: 18, coordinators: 1, brokers: 1 });

@@ -1,13 +1,10 @@
 import type { Random } from '@naru/runtime';
 import { describe, expect, test } from 'vitest';
+import { testSeeds } from '../../harness/test-seeds.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { readAll, replicaBytes, SequentialProducer } from '../workload.ts';
 
-/** NARU_SEEDS=100 runs more seeds, and NARU_SEED=17 runs a single seed. */
-const seeds =
-  process.env.NARU_SEED !== undefined
-    ? [Number(process.env.NARU_SEED)]
-    : Array.from({ length: Number(process.env.NARU_SEEDS ?? 6) }, (_, i) => i + 1);
+const seeds = testSeeds([1, 2, 3, 4, 5, 6]);
 
 const topic = 'events';
 const partitions = 3;

@@ -11,7 +11,11 @@ interface Run {
 
 /** Three brokers, a topic with three replicas and min.insync.replicas=2, and one producer per partition. */
 async function started(seed: number, partitions = 2): Promise<Run> {
-  const cluster = await SimulatedCluster.start({ seed, brokerConfig: { 'replica.lag.time.max.ms': 3_000 } });
+  const cluster = await SimulatedCluster.start({
+    seed,
+    slowdown: 5,
+    brokerConfig: { 'replica.lag.time.max.ms': 3_000 },
+  });
   await cluster.createTopic(topic, partitions, 3, { 'min.insync.replicas': '2' });
   const producers = Array.from({ length: partitions }, (_, i) => new SequentialProducer(cluster, topic, i));
   for (const producer of producers) producer.start();

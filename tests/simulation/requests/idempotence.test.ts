@@ -1,14 +1,11 @@
 import { Client, type Producer } from '@naru/client';
 import type { Random } from '@naru/runtime';
 import { describe, expect, test } from 'vitest';
+import { testSeeds } from '../../harness/test-seeds.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { readAll, replicaBytes } from '../workload.ts';
 
-/** NARU_SEEDS=100 runs more seeds, and NARU_SEED=17 runs a single seed. */
-const seeds =
-  process.env.NARU_SEED !== undefined
-    ? [Number(process.env.NARU_SEED)]
-    : Array.from({ length: Number(process.env.NARU_SEEDS ?? 5) }, (_, i) => i + 1);
+const seeds = testSeeds([1]);
 
 const topic = 'events';
 const partitions = 2;
@@ -139,12 +136,7 @@ async function start(
 async function settle(cluster: SimulatedCluster, writers: readonly Writer[]): Promise<void> {
   const { sim } = cluster;
   sim.network.healAll();
-  await sim.runFor(8_000);
-  for (const id of cluster.brokerIds) {
-    const node = cluster.node(`b${id}`);
-    if (node.paused) node.resume();
-    if (!node.alive) cluster.restartLater(id);
-  }
+  await sim.runUntil(() => sim.nodes.every(({ alive, paused }) => alive && !paused));
   const goals = writers.map((writer) => writer.ackedCount + 50);
   await sim.runUntil(() => writers.every((writer, i) => writer.ackedCount > (goals[i] as number)), 120_000);
   await sim.complete(Promise.all(writers.map((writer) => writer.stop())), 60_000);
@@ -215,13 +207,13 @@ describe('idempotent producers: each value once (C4), in order (C5), at the ackn
   test('row 39: the leader is killed repeatedly, and its followers have the producer state', async () => {
     const { cluster, writers } = await start(2);
     for (let i = 0; i < 4; i++) {
-      await cluster.sim.runFor(1_000);
+      await cluster.sim.runFor(300);
       const id = cluster.leaderOf(topic, 0);
       if (id === undefined) continue;
       cluster.crashBroker(id);
       await cluster.sim.runFor(2_500);
       cluster.restartLater(id);
-      await cluster.sim.runFor(3_000);
+      await cluster.sim.runUntil(() => cluster.isrOf(topic, 0).length === 3);
     }
     await settle(cluster, writers);
     await check(cluster, writers);

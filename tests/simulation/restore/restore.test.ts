@@ -1,9 +1,10 @@
 import { Extraction, type SelectedPoint, verifyPoint } from '@naru/broker';
 import { restoreCoordinator, restoreProgress } from '@naru/coordinator';
 import { expect, test } from 'vitest';
+import { testSeeds } from '../../harness/test-seeds.ts';
 import { Disaster } from './disaster.ts';
 
-const seeds = Array.from({ length: Number(process.env.NARU_RESTORE_SEEDS ?? 2) }, (_, i) => i + 1);
+const seeds = testSeeds([1]);
 const everywhere = [[1, 2, 3]];
 
 async function extract({ sim }: Disaster, selected: SelectedPoint, topic: string, problems: string[] = []) {

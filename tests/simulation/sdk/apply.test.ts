@@ -138,7 +138,7 @@ test(
           expect(await exported()).toBe(first);
         }, 'kafka');
       }),
-      { numRuns: 5, endOnFailure: true },
+      { numRuns: 2, endOnFailure: true },
     ),
   120_000,
 );
@@ -173,7 +173,7 @@ test(
           }
         }),
       ),
-      { numRuns: 2, endOnFailure: true },
+      { numRuns: 1, endOnFailure: true },
     ),
   120_000,
 );

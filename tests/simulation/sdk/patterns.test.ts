@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import type { ConsumerOptions } from '@naru/client';
 import { describe, test } from 'vitest';
 import { createTopic, eventually, type Stage } from '../../conformance/on-kafka/stage.ts';
+import { testSeeds } from '../../harness/test-seeds.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { stageOf } from './sdk-stage.ts';
 
@@ -14,7 +15,7 @@ const groups: Record<string, Options> = {
   'server-assigned': { groupProtocol: 'consumer' },
 };
 const brokerConfig = { 'offsets.topic.num.partitions': 1, 'group.initial.rebalance.delay.ms': 0 };
-const seeds = Array.from({ length: Number(process.env.NARU_PATTERN_SEEDS ?? 2) }, (_, i) => i + 1);
+const seeds = testSeeds([1, 2]);
 
 /** Each topic has one record, whose value is the time that its handler takes. */
 function lifeOf(stage: Stage, options: Options) {

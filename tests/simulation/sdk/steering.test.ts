@@ -1,6 +1,7 @@
 // Every call that steers a consumer takes effect at once, in every way to read and with every kind of membership.
 import { IllegalStateError } from '@naru/client';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { testSeeds } from '../../harness/test-seeds.ts';
 import {
   follow,
   type Handler,
@@ -255,13 +256,25 @@ const groupEvents: Record<string, (reading: Reading) => Promise<void>> = {
   },
 };
 
+const events = { ...calls, ...groupEvents };
+const rounds = testSeeds([0], 'NARU_ROUNDS');
+
+/** A round has each pair of event, way and membership. Three consecutive rounds have all their combinations. */
+function casesOf(membership: Membership, round: number): (readonly [event: string, way: string])[] {
+  return Object.keys(events).flatMap((event, row) => {
+    const possible = memberships.filter((each) => each !== 'assign' || event in calls);
+    return Object.keys(ways)
+      .filter((_, column) => possible[(row + column + round) % possible.length] === membership)
+      .map((way) => [event, way] as const);
+  });
+}
+
 describe.each(memberships)('with %s', (membership) => {
   let stage: SharedStage;
   beforeAll(async () => {
     stage = await SharedStage.start();
   });
-  const events = membership === 'assign' ? calls : { ...calls, ...groupEvents };
-  const cases = Object.keys(events).flatMap((event) => Object.keys(ways).map((way) => [event, way] as const));
+  const cases = rounds.flatMap((round) => casesOf(membership, round));
 
   test.each(cases)('%s in %s', (event, name) =>
     stage.play(async (scene) => {

@@ -1,5 +1,6 @@
 import { SeededRandom } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
+import { testSeeds } from '../../harness/test-seeds.ts';
 import { pick } from '../swarm/parameters.ts';
 import { only, type ServiceFault, serviceFaultNames, serviceFaults } from './faults.ts';
 import { recordsTopic } from './load.ts';
@@ -9,7 +10,7 @@ import { ServiceStage, type StageOptions } from './stage.ts';
 const ofBroker = (fault: ServiceFault) => only('b', serviceFaults[fault]);
 
 async function start(seed: number, brokerSettings: StageOptions['brokerSettings'] = {}) {
-  const stage = await new ServiceStage({ seed, workloads: ['records'], brokerSettings }).start();
+  const stage = await new ServiceStage({ seed, workloads: ['records'], healthyMs: 500, brokerSettings }).start();
   const { world, victim } = stage;
   const [second, last] = world.brokerIds.filter((id) => id !== victim) as [number, number];
   const haveIsr = (...ids: number[]) =>
@@ -83,7 +84,7 @@ describe('R12: setting a broker aside never costs the second copy (row 111)', ()
     },
   );
 
-  const seeds = Array.from({ length: 6 * Number(process.env.NARU_ROUNDS ?? 1) }, (_, seed) => seed);
+  const seeds = testSeeds([0, 2, 5]);
   test.each(seeds)('generated faults of two brokers keep all invariants, seed %i', async (seed) => {
     const random = new SeededRandom(`second faults ${seed}`);
     const minIsr = [1, 1, 2, 1, 1, 3][seed % 6] as number;

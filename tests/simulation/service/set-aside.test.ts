@@ -6,7 +6,7 @@ import { type HostFault, type ServiceFault, slowSyncs } from './faults.ts';
 import { ServiceStage, type StageOptions } from './stage.ts';
 
 async function start(options: Partial<StageOptions> = {}) {
-  const stage = await new ServiceStage({ seed: 111, workloads: ['records'], ...options }).start();
+  const stage = await new ServiceStage({ seed: 111, workloads: ['records'], healthyMs: 500, ...options }).start();
   const { control, brokerIds } = stage.world;
   const changes: number[] = [];
   control.listen((_topic, _partition, { isr }) => changes.push(isr.length));
@@ -144,7 +144,7 @@ describe.each([
 });
 
 test('a consumer leaves a replaced leader that only clients can still reach', async () => {
-  const { stage } = await start();
+  const { stage } = await start({ healthyMs: 4_000 });
   const heal = stage.inject(({ sim, serverHosts }, nodes) => {
     for (const other of serverHosts) if (!nodes.includes(other)) for (const node of nodes) sim.network.cut(node, other);
     return () => sim.network.healAll();

@@ -30,12 +30,13 @@ export interface StageOptions {
   readonly workloads?: readonly WorkloadName[];
   /** Multiplies the time between two operations of the load. */
   readonly slowdown?: number;
+  /** How long the load runs before the first fault. The default is long enough to compare latencies. */
+  readonly healthyMs?: number;
   readonly brokerSettings?: Parameters['brokerSettings'];
   readonly coordinatorSettings?: Parameters['coordinatorSettings'];
   readonly client?: ClientOptions;
 }
 
-const healthyMs = 4_000;
 const syncDelay = { minMs: 1, meanMs: 2 };
 
 function parametersOf({ seed, brokerSettings = {}, coordinatorSettings = {} }: StageOptions): Parameters {
@@ -103,7 +104,7 @@ export class ServiceStage {
   /** Starts the cluster and the load, and measures the healthy latencies. */
   async start(): Promise<this> {
     const { sim, world } = this;
-    const { slowdown = 1, client = {} } = this.#options;
+    const { slowdown = 1, healthyMs = 4_000 * slowdown, client = {} } = this.#options;
     await this.#startNodes();
     const hostsWith = (role: Role): number[] => world.brokerIds.filter((id) => id !== this.victim || this.#has(role));
     this.load = new ServiceLoad(world, this.history, this.#log, {
@@ -118,7 +119,7 @@ export class ServiceStage {
     const warmMs = sim.nowMs;
     await this.until(() => this.load.timings.haveEnded(warmMs));
     this.load.timings.clear();
-    await sim.runFor(healthyMs * slowdown + sim.random.fork('phase').nextInt(1_000));
+    await sim.runFor(healthyMs + sim.random.fork('phase').nextInt(1_000));
     return this;
   }
 

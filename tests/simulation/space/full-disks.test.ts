@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { testSeeds } from '../../harness/test-seeds.ts';
 import { checkProgress } from '../checkers/progress.ts';
 import { SmallDisks, type SmallDisksOptions } from './small-disks.ts';
 import { drawSpacePlan, runSpacePlan } from './space-run.ts';
@@ -6,14 +7,27 @@ import { drawSpacePlan, runSpacePlan } from './space-run.ts';
 const mebibyte = 1_048_576;
 const value = new Uint8Array(100_000);
 
-/** `NARU_SPACE_SEEDS=200` runs the first 200 seeds instead. */
-const keptSeeds = [1, 2, 7, 168, 579];
-const count = Number(process.env.NARU_SPACE_SEEDS ?? 0);
-
-test.each(count > 0 ? Array.from({ length: count }, (_, i) => i + 1) : keptSeeds)(
+test.each(testSeeds([1, 168]))(
   'a cluster on full disks keeps serving and recovers, seed %i',
   { timeout: 120_000 },
   (seed) => runSpacePlan(drawSpacePlan(seed)),
+);
+
+test('followers on full disks rejoin an ISR that is below its minimum', { timeout: 120_000 }, () =>
+  runSpacePlan({
+    seed: 579,
+    diskBytes: [12 * mebibyte, 12 * mebibyte, 12 * mebibyte],
+    brokersPerHost: 1,
+    brokerConfig: { 'log.dirs': '/data' },
+    partitions: 1,
+    replicas: 3,
+    segmentBytes: 1024 * mebibyte,
+    acks: 'all',
+    foreignHosts: 3,
+    outage: 'all nodes',
+    outageAfterMs: 0,
+    remedy: 'retention',
+  }),
 );
 
 /** The last broker leads the topics `large` and `small`. */

@@ -1,12 +1,12 @@
 import { SeededRandom } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
+import { testSeeds } from '../../harness/test-seeds.ts';
 import { checkProgress } from '../checkers/progress.ts';
 import { type Hosts, operations, promisedOperations, Workload } from './full-disk-operations.ts';
 import { SmallDisks } from './small-disks.ts';
 
-/** `NARU_SPACE_SEEDS=20` runs every operation with every layout, and with other schedules and delays. */
-const seedsCount = Number(process.env.NARU_SPACE_SEEDS ?? 1);
-const seeds = Array.from({ length: seedsCount }, (_, i) => i + 1);
+/** The other seeds run every operation with every layout, and with other schedules and delays. */
+const seeds = testSeeds([1], 'NARU_ROUNDS');
 
 /** The disk of each broker fills while the last records are `deferred`, after they are `written`, or `never`. */
 type Moment = 'deferred' | 'written' | 'never';
@@ -102,7 +102,7 @@ describe.each(seeds)('disks fill between an append and its sync, seed %i', { tim
     ['three replicas', ['deferred', 'deferred', 'deferred']],
     ['a follower has written the append', ['deferred', 'written', 'deferred']],
   ])('%s', (_, moments) => {
-    const names = seedsCount > 1 ? promised : (['replicate', 'deleteRecords', 'expireByTime', 'kill'] as const);
+    const names = seed > 1 ? promised : (['replicate', 'deleteRecords', 'expireByTime', 'kill'] as const);
     test.each(names)('%s', (name) => play(moments, seed, [name]));
   });
 

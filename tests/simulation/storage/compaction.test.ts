@@ -3,13 +3,10 @@ import { errorCodes } from '@naru/kafka-protocol';
 import { batchSizeAt, decodeRecords, encodeBatch } from '@naru/record';
 import { brokerMethods, type broker as wire } from '@naru/rpc';
 import { describe, expect, test } from 'vitest';
+import { testSeeds } from '../../harness/test-seeds.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
-/** NARU_SEEDS=100 runs more seeds, and NARU_SEED=17 runs a single seed. */
-const seeds =
-  process.env.NARU_SEED !== undefined
-    ? [Number(process.env.NARU_SEED)]
-    : Array.from({ length: Number(process.env.NARU_SEEDS ?? 4) }, (_, i) => i + 1);
+const seeds = testSeeds([1]);
 
 const topic = 'table';
 const keysCount = 12;

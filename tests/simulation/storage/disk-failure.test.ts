@@ -7,6 +7,7 @@ const topic = 'events';
 async function started(seed: number, journalBytes = 262_144) {
   const cluster = await SimulatedCluster.start({
     seed,
+    slowdown: 5,
     brokerConfig: { 'replica.lag.time.max.ms': 2_000, 'log.journal.bytes': journalBytes },
   });
   await cluster.createTopic(topic, 1, 3, { 'min.insync.replicas': '2' });

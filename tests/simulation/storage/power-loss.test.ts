@@ -17,7 +17,7 @@ interface Run {
 /** The disks are so slow that several batches are unsynced on every replica when the power is lost. */
 async function written(seed: number, replicas: number): Promise<Run> {
   const brokerConfig = { 'log.flush.offset.checkpoint.interval.ms': 500, 'unclean.leader.election.enable': false };
-  const cluster = await SimulatedCluster.start({ seed, brokers: replicas, brokerConfig });
+  const cluster = await SimulatedCluster.start({ seed, brokers: replicas, slowdown: 8, brokerConfig });
   await cluster.createTopic(topic, 1, replicas, { 'min.insync.replicas': String(Math.min(2, replicas)) });
   const producers = Array.from({ length: 8 }, () => new SequentialProducer(cluster, topic, 0));
   for (const producer of producers) producer.start();

@@ -11,7 +11,7 @@ const pathOf = (baseOffset: number) => `/data/t-0/${`${baseOffset}`.padStart(20,
 
 /** Five segments with three records each. Broker 1 leads. */
 async function withSegments(replicas: number[], brokerConfig = {}) {
-  const operator = await Operator.start(1, { ...settings, ...brokerConfig });
+  const operator = await Operator.start(1, { ...settings, ...brokerConfig }, 1);
   await operator.create('t', [replicas], { 'segment.bytes': `${segmentBytes}` });
   for (const value of values) await operator.send('t', value);
   const { cluster } = operator;

@@ -9,7 +9,7 @@ const segment = `${directory}/00000000000000000000.log`;
 /** A partition that is written continuously and never read. */
 async function started(replicationFactor: number, minInSync: number) {
   const brokerConfig = { 'log.scrub.interval.ms': 1_000, 'replica.lag.time.max.ms': 3_000 };
-  const cluster = await SimulatedCluster.start({ seed: 72, brokerConfig });
+  const cluster = await SimulatedCluster.start({ seed: 72, slowdown: 5, brokerConfig });
   await cluster.createTopic(topic, 1, replicationFactor, { 'min.insync.replicas': String(minInSync) });
   const producer = new SequentialProducer(cluster, topic, 0);
   producer.start();

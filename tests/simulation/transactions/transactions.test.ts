@@ -12,6 +12,7 @@ const source = { topic: 'orders', partition: 0 };
 async function start(seed: number): Promise<SimulatedCluster> {
   const cluster = await SimulatedCluster.start({
     seed,
+    slowdown: 6,
     brokerConfig: { 'transaction.abort.timed.out.transaction.cleanup.interval.ms': 500 },
   });
   for (const topic of topics) {

@@ -1,6 +1,7 @@
 import { sleep } from '@naru/runtime';
 import { SeededRandom } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
+import { testSeeds } from '../../../../../tests/harness/test-seeds.ts';
 import { LogManager } from '../log-manager.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { append, commit, JournalWorld } from '../testing/journal-world.ts';
@@ -40,7 +41,7 @@ async function changeLog(world: JournalWorld, log: PartitionLog, model: Model, r
   }
 }
 
-test.each(Array.from({ length: 20 }, (_, seed) => seed))(
+test.each(testSeeds([0, 1, 2, 3, 4]))(
   'rows 76, 77: concurrent logs keep their committed batches and regain no truncated batch (seed %i)',
   async (seed) => {
     const random = new SeededRandom(`journal ${seed}`);

@@ -1,13 +1,14 @@
 import { sleep } from '@naru/runtime';
 import { SeededRandom } from '@naru/runtime/simulated';
 import { expect, test, vi } from 'vitest';
+import { testSeeds } from '../../../../../tests/harness/test-seeds.ts';
 import type { ReadResult } from '../log-types.ts';
 import { compactConfig, recordsOf } from '../testing/compacted-log.ts';
 import { LogWorld } from '../testing/log-world.ts';
 import { permit } from '../testing/permit.ts';
 import { committedIn, marker, NaiveReader, transactionalBatch } from '../testing/transactional-log.ts';
 
-const seeds = Array.from({ length: Number(process.env.NARU_SEEDS ?? 8) }, (_, seed) => seed);
+const seeds = testSeeds([0, 1, 2, 3]);
 
 /** Transactions that span segments, and the records that are committed after a truncation to `to`. */
 async function generatedLog(seed: number) {
