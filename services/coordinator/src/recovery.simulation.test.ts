@@ -1,7 +1,6 @@
 import { type CoordinatorSession, forceElection, openSession } from '@naru/coordinator-client';
 import type { DiskImage, ImageEntry, SimulatedNode } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
-import { testSeeds } from '../../../tests/harness/test-seeds.ts';
 import { SimulatedQuorum } from './testing/simulated-quorum.ts';
 
 type Damage = (current: DiskImage, older: DiskImage) => DiskImage;
@@ -248,7 +247,7 @@ describe('row 70: while the others run', () => {
 });
 
 describe('row 70: availability', () => {
-  test.each(testSeeds([1, 2, 3, 4]))('after a kill of all, a leader is elected within 1 s, seed %i', async (seed) => {
+  test.each([1, 2, 3, 4, 5, 6, 7, 8])('after a kill of all, a leader is elected within 1 s, seed %i', async (seed) => {
     const stage = await Stage.start(seed);
     stage.client.crash();
     await stage.quorum.sim.runFor(seed % 2 === 0 ? 0 : 2_000);
