@@ -76,6 +76,23 @@ describe.each(sdkProtocols)('with the protocol %s', (protocol) => {
   );
 });
 
+test('a client that follows another cluster closes its idle connections to the former one', async () => {
+  const stage = new AddressStage({});
+  const { sim } = stage;
+  await stage.start();
+  await stage.start('x', sameNames);
+  const producer = stage.client().producer();
+  await sim.complete(sendToAll(producer));
+  for (const name of brokerNames) sim.network.dns.aliases.set(name, moved(name));
+  sim.network.resetConnections('client', 'b1');
+  await sim.runFor(10);
+  void producer.send({ topic: 't', partition: 0, value: 'v' });
+  await sim.runUntil(() => stage.warnings.some((text) => text.includes('lead to another cluster')));
+  // The next use of a connection would also close it, because its broker is verified again.
+  await sim.runFor(10);
+  expect(brokerNames.map((name) => sim.network.resetConnections('client', name))).toEqual([0, 0, 0]);
+});
+
 test('connections that are still open do not tie a client to a former cluster', async () => {
   const stage = new AddressStage({});
   const { sim } = stage;

@@ -28,7 +28,7 @@ export const backupMutants: readonly Mutant[] = [
     line: 'const damage = await saved.request(firstDamage);',
     wrong: 'const damage = undefined;',
     guard: 'row 106: B8',
-    workload: 'tiered-backup',
+    test: 'tests/simulation/tiering/lost-objects.test.ts',
   },
   {
     name: 'resume-from-an-earlier-point',
@@ -92,7 +92,7 @@ export const backupMutants: readonly Mutant[] = [
     line: 'const isHeld = (): boolean => options.hold?.defers(this) ?? false;',
     wrong: 'const isHeld = (): boolean => false;',
     guard: 'row 102: B6',
-    workload: 'tiered-backup',
+    test: 'services/broker/src/replication/backup-pauses.test.ts',
   },
   {
     name: 'abort-decided-transactions',

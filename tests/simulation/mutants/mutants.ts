@@ -306,12 +306,20 @@ export const mutants: readonly Mutant[] = [
     test: 'packages/raft/testing/simulation.test.ts',
   },
   {
+    name: 'stamp-a-znode-by-the-own-clock',
+    file: 'services/coordinator/src/tree/transaction.ts',
+    line: 'Object.assign(node, { data, mzxid: this.#zxid, mtimeMs: this.#timeMs, version: nextVersion(version) });',
+    wrong: 'Object.assign(node, { data, mzxid: this.#zxid, mtimeMs: Date.now(), version: nextVersion(version) });',
+    guard: 'Z7',
+    workload: 'records',
+  },
+  {
     name: 'expire-a-session-outside-the-log',
     file: 'services/coordinator/src/listeners/session-expiry.ts',
     line: 'lease.expiring = true;',
     wrong: 'lease.expiring = true; this.#machine.tree.sessions.delete(id);',
     guard: 'row 27: Z7, Z11',
-    workload: 'quorum',
+    test: 'services/coordinator/src/listeners/session-expiry.test.ts',
   },
   {
     name: 'give-out-what-another-member-holds',

@@ -14,7 +14,6 @@ const workloads = {
   transactions: { base: 0, includes: ({ transactions }) => new Set(transactions?.protocols).size === 3 },
   acls: { base: 0, includes: ({ hasAccess }) => hasAccess },
   overtaking: { base: 0, includes: ({ weather }) => weather === 'overtaking' },
-  quorum: { base: 0, includes: ({ weather }) => weather === 'quorum' },
   'share-group': {
     base: queueSeedsBase,
     includes: ({ queue }) =>

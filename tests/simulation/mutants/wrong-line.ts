@@ -23,5 +23,5 @@ export function withWrongLine({ name, file, line, wrong }: WrongLine, text: stri
 
 /** Whether a failure shows that the wrong line cannot run, which says nothing about the wrong rule. */
 export function isBrokenLine(message: string): boolean {
-  return /ReferenceError|SyntaxError|is not defined|is not a function/.test(message);
+  return /ReferenceError|SyntaxError(?!.*JSON)|is not defined|is not a function/.test(message);
 }

@@ -1,4 +1,4 @@
-import { brokerMethods } from '@naru/rpc';
+import { brokerMethods, replicationMethods } from '@naru/rpc';
 import { sharesOf } from '@naru/runtime';
 import { describe, expect, test } from 'vitest';
 import { SimulatedCluster } from '../simulated-cluster.ts';
@@ -82,6 +82,9 @@ describe('few file descriptors (row 74)', () => {
     for (let i = 0; i < 30; i++) responses.push(await sim.complete(ask()));
     expect(responses[0]).toBe('served');
     expect(responses.at(-1)).toContain('limit of 128 open files allows 16 connections');
+    const peer = await sim.complete(cluster.rpc.connect(cluster.addressOf(leader)));
+    const probe = peer.call(replicationMethods.probe, { brokerId: follower, isSuspicious: false });
+    await expect(sim.complete(probe)).resolves.toBeDefined();
     await sim.runFor(3_000);
     expect(cluster.broker(leader).conditions.map(({ name }) => name)).toContain('descriptors-exhausted');
     await cluster.restartBroker(follower);

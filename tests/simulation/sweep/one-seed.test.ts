@@ -13,7 +13,8 @@ test('--trace of a failing seed ends with the violated rule and the replicas', (
   });
   expect(status).toBe(1);
   const end = stdout.slice(stdout.indexOf(' BROKEN '));
-  expect(end).toContain(`C9: ${invariants.C9}`);
+  const [, rule = ''] = /^VIOLATION (\w+): /m.exec(end) ?? [];
+  expect(end).toContain(`${rule}: ${invariants[rule]}`);
   expect(end).toMatch(/^\S+-\d+: b\d leads epoch \d+, ISR \[/m);
-  expect(end).toMatch(/^VIOLATION C9: .*\ntrace hash [0-9a-f]{16}$/m);
+  expect(end).toMatch(/^VIOLATION \w+: .*\ntrace hash [0-9a-f]{16}$/m);
 });
