@@ -12,12 +12,6 @@ function mutantsOf(guard: string, test: string, rules: readonly Rule[]): Mutant[
 export const identityMutants: readonly Mutant[] = [
   ...mutantsOf('row 18', 'tests/simulation/replication/recreated-topics.test.ts', [
     [
-      'share-a-directory-with-a-deleted-topic',
-      'replication/hosted-partition.ts',
-      'if (vacated !== undefined) await vacated;',
-      '',
-    ],
-    [
       'reopen-the-log-of-a-deleted-topic',
       'replication/replica-manager.ts',
       "if (!hosted.isLeaving) hosted.setTarget({ kind: 'idle' });",
@@ -77,8 +71,8 @@ export const identityMutants: readonly Mutant[] = [
     [
       'rejoin-without-a-comparison',
       'replication/hosted-partition.ts',
-      'if (comparison !== undefined) {',
-      'if (false) {',
+      'return this.#comparison(partition, followed) !== undefined;',
+      'return this.#comparison(partition, followed) === null;',
     ],
     ['scrub-without-a-comparison', 'log/scrub/scrubber.ts', 'visit: digests.add,', ''],
     [

@@ -194,12 +194,6 @@ const discardsOfLogs: readonly Rule[] = [
 ];
 
 const discardsOfReplicas: readonly Rule[] = [
-  [
-    'lead-with-refused-appends',
-    'local-replica.ts',
-    'if (this.#log.lifecycle.isBlocked) await this.trackTruncation(this.#log.discardDeferred());',
-    '',
-  ],
   ['wait-for-a-refused-sync', 'local-replica.ts', 'this.refusedSyncWatchers.wakeAll();', ''],
 ];
 
@@ -222,12 +216,4 @@ export const journalMutants: readonly Mutant[] = [
   ...mutantsOf(unwritten, 'row 76', 'local-replica.test.ts', replication),
   ...mutantsOf(discardsOfLogs, 'row 74', 'deferred-appends.test.ts'),
   ...mutantsOf(discardsOfReplicas, 'row 74', 'local-replica.test.ts', replication),
-  {
-    name: 'keep-refused-appends',
-    file: `${replication}local-replica.ts`,
-    line: 'if (this.#log.lifecycle.isBlocked) this.#unblock(nowMs);',
-    wrong: 'if (false) this.#unblock(nowMs);',
-    guard: 'row 74',
-    test: 'tests/simulation/space/refused-appends.test.ts',
-  },
 ];

@@ -9,6 +9,7 @@ import { faultyNodeMutants } from './faulty-node-mutants.ts';
 import { handoverMutants } from './handover-mutants.ts';
 import { identityMutants } from './identity-mutants.ts';
 import { journalMutants } from './journal-mutants.ts';
+import { lifecycleMutants } from './lifecycle-mutants.ts';
 import { logMutants } from './log-mutants.ts';
 import { lostFileMutants } from './lost-file-mutants.ts';
 import type { Mutant } from './mutant.ts';
@@ -266,14 +267,6 @@ export const mutants: readonly Mutant[] = [
     test: 'tests/simulation/replication/writes-in-flight.test.ts',
   },
   {
-    name: 'follow-during-a-truncation',
-    file: 'services/broker/src/replication/hosted-partition.ts',
-    line: 'if (partition.replica.isTruncating) {',
-    wrong: 'if (false) {',
-    guard: 'row 20',
-    test: 'services/broker/src/replication/hosted-partition.test.ts',
-  },
-  {
     name: 'append-again-what-a-producer-repeats',
     file: 'services/broker/src/log/producers/producer-state.ts',
     line: "return baseOffsets === undefined ? isNew : { kind: 'duplicate', baseOffsets, endOffset, newFrom };",
@@ -414,6 +407,7 @@ export const mutants: readonly Mutant[] = [
   ...scrubMutants,
   ...directoryMutants,
   ...journalMutants,
+  ...lifecycleMutants,
   ...identityMutants,
   ...faultyNodeMutants,
   ...resourceMutants,

@@ -6,7 +6,7 @@ import type { LogDamage } from '../log/log-types.ts';
 import { logStartOf } from '../metadata/log-start.ts';
 import { type LogStatus, logStatusOf } from '../metadata/log-status.ts';
 import type { FollowedLeader } from './core/partition-state-machine.ts';
-import { orderOf, steps, type Target } from './core/replica-lifecycle.ts';
+import { type Condition, orderOf, steps, stepUnder, type Target } from './core/replica-lifecycle.ts';
 import type { LogIdentity, LogStore } from './log-store.ts';
 import { Partition, type PartitionOptions } from './partition.ts';
 import type { RemovalGate } from './removal/removal-gate.ts';
@@ -14,6 +14,8 @@ import { requiredRestart } from './tiering/tiering-rules.ts';
 
 /** The delay before a role change that could not be completed is retried, in milliseconds. */
 const retryMs = 1_000;
+/** A leader with a full disk normally hands over within this time, which saves its followers a truncation. */
+const handoverMs = 3_000;
 
 /** Implemented by `ReplicaManager`. */
 export interface HostingEvents {
@@ -39,11 +41,8 @@ export interface HostingOptions {
   readonly logger: Logger;
   readonly timers: Timers;
   readonly events: HostingEvents;
-  /**
-   * Resolves when the replica of an earlier topic with the same name has finished its steps. Both have the same
-   * directory, so a late step would otherwise change or quarantine the new log (row 18).
-   */
-  readonly vacated?: Promise<void> | undefined;
+  /** Resolves when the replica of an earlier topic with the same name has finished its steps. */
+  vacated?: Promise<void> | undefined;
   /** The options of a partition, except its log. */
   readonly partitionOptions: (config: LogConfig) => Omit<PartitionOptions, 'log' | 'highWatermark'>;
 }
@@ -65,8 +64,8 @@ export class HostedPartition {
   #running: Promise<void> | undefined;
   /** Set from the time a step fails on a full disk until the replica has a role. */
   #retry: Timer | undefined;
-  /** Set during an attempt to end the leader epoch, and until the next attempt is due. */
-  #epochEnd: { retry?: Timer } | undefined;
+  /** Set while the steps try to end the leader epoch. */
+  #epochEnd: { isDue: boolean; timer?: Timer } | undefined;
   /** The damage that is being repaired while the replica has no `Partition`. */
   #repairing: LogDamage | undefined;
   #loss: { readonly damage: LogDamage; count?: number } | undefined;
@@ -148,21 +147,46 @@ export class HostedPartition {
     const { gate, events } = this.#options;
     const { leaderEpoch: roleEpoch = -1, log } = this.#partition ?? {};
     const order = orderOf(target, { roleEpoch, logEpoch: log?.latestEpoch ?? -1, damagedAt: log?.damage?.offset });
-    const step = steps[order][this.status];
+    const step = stepUnder(steps[order][this.status], (condition) => this.#holds(condition, target));
+    if (step !== 'end-epoch' && step !== 'renew-epoch') {
+      this.#epochEnd?.timer?.cancel();
+      this.#epochEnd = undefined;
+    }
     // The table has the steps that need a partition or a role only for an open log and for such a target.
     const partition = this.#partition as Partition;
     const { followed } = target as FollowerTarget;
     switch (step) {
       case 'open':
         return this.#open();
+      case 'await-predecessor':
+        await this.#options.vacated;
+        this.#options.vacated = undefined;
+        return this.#advance();
+      case 'await-comparison':
+        void this.#comparison(partition, followed)?.then(() => this.#partition && this.#advance());
+        return this.#wait(partition);
+      case 'resign':
+        events.stopFetching(partition);
+        await partition.replica.resign();
+        return this.#advance();
+      case 'discard':
+        return this.#discard(partition, target);
       case 'wait':
         return this.#wait(partition);
       case 'lead':
         return this.#lead(partition, target as LeaderTarget);
       case 'follow':
         return this.#follow(partition, followed);
+      case 'keep-following':
+        return;
+      case 'keep-leading':
+        return this.#observe(partition, target as LeaderTarget);
+      case 'renew-epoch':
+        this.#observe(partition, target as LeaderTarget);
+        return this.#endEpoch(partition, partition.state.leader?.isAlone ? 0 : handoverMs);
       case 'end-epoch':
-        return this.#endEpoch(partition);
+        this.#wait(partition);
+        return this.#endEpoch(partition, 0);
       case 'recover':
         return this.#repair(() => gate.repair.recover(partition.log, (target as LeaderTarget).state));
       case 'repair':
@@ -181,9 +205,30 @@ export class HostedPartition {
     }
   }
 
+  #holds(condition: Condition, target: Target): boolean {
+    const partition = this.#partition as Partition;
+    const { followed } = target as FollowerTarget;
+    switch (condition) {
+      case 'has-role':
+        return hasRole(partition, target);
+      case 'predecessor':
+        return this.#options.vacated !== undefined;
+      case 'comparison':
+        return this.#comparison(partition, followed) !== undefined;
+      case 'truncation':
+        return partition.replica.isTruncating;
+      case 'blocked':
+        return partition.log.lifecycle.isBlocked && !partition.replica.isTruncating;
+    }
+  }
+
+  /** Returns the running comparison, and starts it if it is due. */
+  #comparison({ log }: Partition, { leaderEpoch }: FollowedLeader): Promise<void> | undefined {
+    return this.#options.gate.comparison.afterRestart(log, leaderEpoch);
+  }
+
   async #open(): Promise<void> {
-    const { store, gate, events, partitionOptions, vacated } = this.#options;
-    if (vacated !== undefined) await vacated;
+    const { store, gate, events, partitionOptions } = this.#options;
     await gate.removePredecessors(this.identity);
     if (this.isLeaving) return;
     const log = await store.open(this.identity, this.#options.config);
@@ -193,27 +238,30 @@ export class HostedPartition {
       ...partitionOptions(this.#options.config),
       log,
       highWatermark: store.highWatermarkOf(log),
+      onBlocked: () => this.#advance(),
     });
     if (this.#repairing !== undefined) events.damageChanged();
     this.#repairing = undefined;
     this.#isDue = true;
   }
 
-  async #lead(partition: Partition, { state, version, replicas, self }: LeaderTarget): Promise<void> {
-    if (!partition.isLeader || partition.leaderEpoch !== state.leaderEpoch) {
-      this.#options.events.stopFetching(partition);
-      if (partition.leaderEpoch >= state.leaderEpoch) return;
-      // An election does not wait for other brokers. A leader that is outvoted resigns.
-      void this.#options.gate.comparison.afterRestart(partition.log, state.leaderEpoch);
-      const isStillWanted = (): boolean =>
-        this.#target.kind === 'leader' && this.#target.self === self && this.status === 'intact';
-      if (logStartOf(state).isTiered) await this.#continueRemoteRecords(partition, state);
-      await partition.replica.lead({ self, replicas, state, version }, isStillWanted);
-      if (!partition.isLeader) return;
-      this.#retry = undefined;
-      this.#options.events.led(partition);
-    }
-    partition.replica.stateObserved(state, version, replicas);
+  async #lead(partition: Partition, target: LeaderTarget): Promise<void> {
+    const { state, version, replicas, self } = target;
+    this.#options.events.stopFetching(partition);
+    if (partition.leaderEpoch >= state.leaderEpoch) return;
+    void this.#comparison(partition, state);
+    const isStillWanted = (): boolean =>
+      this.#target.kind === 'leader' && this.#target.self === self && this.status === 'intact';
+    if (logStartOf(state).isTiered) await this.#continueRemoteRecords(partition, state);
+    await partition.replica.lead({ self, replicas, state, version }, isStillWanted);
+    if (!partition.isLeader) return;
+    this.#retry = undefined;
+    this.#options.events.led(partition);
+    this.#observe(partition, target);
+  }
+
+  #observe({ replica }: Partition, { state, version, replicas }: LeaderTarget): void {
+    replica.stateObserved(state, version, replicas);
   }
 
   async #continueRemoteRecords({ replica, log }: Partition, state: LeaderTarget['state']): Promise<void> {
@@ -225,21 +273,7 @@ export class HostedPartition {
   }
 
   #follow(partition: Partition, followed: FollowedLeader): void {
-    if (partition.leaderEpoch > followed.leaderEpoch) return;
-    const comparison = this.#options.gate.comparison.afterRestart(partition.log, followed.leaderEpoch);
-    if (comparison !== undefined) {
-      this.#wait(partition);
-      void comparison.then(() => this.#partition && this.#advance());
-      return;
-    }
-    const current = partition.state.following;
-    if (current?.leaderEpoch === followed.leaderEpoch && current.leader === followed.leader) return;
     this.#options.events.stopFetching(partition);
-    if (partition.replica.isTruncating) {
-      // A fetch would confirm records that are about to be removed, and the new leader could commit them (R10).
-      void partition.replica.resign().then(() => this.#partition && this.#advance());
-      return;
-    }
     partition.replica.follow(followed);
     this.#retry = undefined;
     this.#options.events.startFetching(partition, followed);
@@ -262,20 +296,35 @@ export class HostedPartition {
     gate.repair.lossOf(partition.log).then(counted, () => {});
   }
 
-  #endEpoch(damaged: Partition): void {
-    this.#wait(damaged);
-    if (this.#epochEnd !== undefined) return;
+  async #discard(partition: Partition, target: Target): Promise<void> {
+    const leadsAgain = partition.isLeader && target.kind === 'leader';
+    if (!leadsAgain && !hasRole(partition, target)) this.#wait(partition);
+    try {
+      await partition.replica.discardDeferred();
+      if (!partition.log.lifecycle.isBlocked) this.#isDue = true;
+    } catch (error) {
+      // The log itself reports damage and permanent failures, and the next tick tries again.
+      if (target.kind === 'leader' || !(error instanceof StorageError)) throw error;
+    }
+  }
+
+  #endEpoch({ leaderEpoch }: Partition, firstDelayMs: number): void {
     const { events, timers } = this.#options;
-    const attempt: { retry?: Timer } = {};
-    this.#epochEnd = attempt;
-    // Not awaited: a role change must not wait for the coordinators.
-    void events.endEpoch(this.identity, damaged.leaderEpoch).then(() => {
-      if (this.#epochEnd !== attempt) return;
-      attempt.retry = timers.after(retryMs, () => {
-        this.#epochEnd = undefined;
+    const isFirst = this.#epochEnd === undefined;
+    this.#epochEnd ??= { isDue: true };
+    const attempts = this.#epochEnd;
+    if (!attempts.isDue) return;
+    attempts.isDue = false;
+    const attemptAfter = (delayMs: number): void => {
+      if (this.#epochEnd !== attempts) return;
+      attempts.timer = timers.after(delayMs, () => {
+        attempts.isDue = true;
         this.#advance();
       });
-    });
+    };
+    if (isFirst && firstDelayMs > 0) attemptAfter(firstDelayMs);
+    // Not awaited: a role change must not wait for the coordinators.
+    else void events.endEpoch(this.identity, leaderEpoch).then(() => attemptAfter(retryMs));
   }
 
   #mayRepairFrom({ leaderEpoch }: FollowedLeader): boolean {
@@ -292,8 +341,6 @@ export class HostedPartition {
 
   async #detach(): Promise<void> {
     const partition = this.#partition;
-    this.#epochEnd?.retry?.cancel();
-    this.#epochEnd = undefined;
     this.#partition = undefined;
     if (partition === undefined) return;
     this.#options.events.stopFetching(partition);
@@ -324,4 +371,13 @@ export class HostedPartition {
     }
     events.storageFailed(this, error);
   }
+}
+
+/** A replica never returns to the leader of an earlier epoch. */
+function hasRole({ isLeader, leaderEpoch, state }: Partition, target: Target): boolean {
+  if (target.kind === 'leader') return isLeader && leaderEpoch === target.state.leaderEpoch;
+  if (target.kind !== 'follower') return false;
+  const { followed } = target;
+  if (leaderEpoch !== followed.leaderEpoch) return leaderEpoch > followed.leaderEpoch;
+  return state.following?.leader === followed.leader;
 }

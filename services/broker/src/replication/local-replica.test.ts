@@ -79,24 +79,4 @@ describe('a leader whose disk has refused a deferred append (row 74)', () => {
     await world.complete(partition.acknowledgedIsCommitted()!);
     expect(partition.highWatermark).toBe(1);
   });
-
-  test.each([
-    [6, true],
-    [7, false],
-  ])(
-    'discards it only in a new epoch, and in epoch %i knows the latest offset: %s',
-    async (epoch, knowsLatestOffset) => {
-      const { world, partition } = await blocked([1, 2]);
-      const acknowledged = vi.fn();
-      partition.awaitReplication(2, { acknowledged });
-      for (let i = 0; i < 6; i++) {
-        partition.replica.tick();
-        await world.simulation.runFor(1_000);
-      }
-      expect(partition.log.logEndOffset).toBe(2);
-      await world.lead(partition, epoch);
-      expect(acknowledged.mock.calls).toEqual([['storage-failed']]);
-      expect(partition.state).toMatchObject({ highWatermark: 0, logEndOffset: 1, knowsLatestOffset });
-    },
-  );
 });

@@ -1,6 +1,5 @@
 import type { Logger } from '@naru/observability';
 import { assert, type Clock, type TurnEnd, unreachable } from '@naru/runtime';
-import { StorageError } from '../log/log-errors.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import * as change from '../metadata/partition-change.ts';
 import type { PartitionState } from '../metadata/partition-state.ts';
@@ -20,9 +19,6 @@ import type { FollowerRequest } from './partition-outcomes.ts';
 import type { Pace } from './slow-hosts/pace.ts';
 import { Watchers } from './watchers.ts';
 
-/** A leader with a full disk normally hands over within this time, which saves its followers a truncation. */
-const handoverMs = 3_000;
-const epochEndRetryMs = 1_000;
 /** How long a replaced leader waits for its successor to commit the writes in flight. It prolongs their failover. */
 const successorWaitMs = 750;
 
@@ -42,8 +38,8 @@ export interface LocalReplicaOptions {
   readonly hold?: HighWatermarkHold;
   /** Called on a follower when its flushed offset or log start offset has increased. */
   readonly onFollowerProgress: () => void;
-  /** See `HostingEvents.endEpoch`. */
-  readonly endEpoch: (log: PartitionLog, leaderEpoch: number) => Promise<void>;
+  /** Called at each tick while the log is blocked, and at the first tick afterwards. */
+  readonly onBlocked?: () => void;
   /** Called when the replica needs ticks, until it is dormant again. */
   readonly onWake?: (replica: LocalReplica) => void;
 }
@@ -107,10 +103,9 @@ export class LocalReplica {
    * differ from the offsets of the log, nothing is appended, and the replica takes no new role.
    */
   #truncation: Promise<unknown> | undefined;
-  /** Set while this replica leads with a blocked log. */
-  #epochEnd: { dueMs: number } | undefined;
-  /** Set while `lead` assigns an epoch that starts at the log end. */
-  #isAssigningEpoch = false;
+  /** The epoch that directly follows one in which this replica led with a blocked log, and knew the latest offset. */
+  #renewedEpoch = -1;
+  #wasBlocked = false;
   #isDormant = false;
   #isStopped = false;
 
@@ -177,23 +172,15 @@ export class LocalReplica {
    */
   async lead(leadership: Omit<Leadership, 'epochStartOffset'>, isStillWanted: () => boolean): Promise<void> {
     const { leaderEpoch, uncleanEpoch } = leadership.state;
-    const { isBlocked } = this.#log.lifecycle;
+    assert(!this.isTruncating, 'a truncation ends before the replica leads');
     // Followers with full disks may never reach the start of the new epoch.
-    const keepsLatestOffset =
-      isBlocked && this.#machine.knowsLatestOffset && leaderEpoch === this.#machine.leaderEpoch + 1;
-    this.becomeIdle(isBlocked ? 'storage-failed' : 'leadership-lost');
-    await this.#truncation;
-    if (this.#log.lifecycle.isBlocked) await this.trackTruncation(this.#log.discardDeferred());
+    const keepsLatestOffset = leaderEpoch === this.#renewedEpoch;
+    this.becomeIdle();
     const epochStartOffset = this.#log.logEndOffset;
     // If the coordinators' state is lost, the latest epoch on disk identifies the log that has all committed records.
     // An epoch without batches matters for that only if it commits or discards records of earlier epochs.
     const mayDefer = this.#machine.highWatermark === epochStartOffset && uncleanEpoch !== leaderEpoch;
-    this.#isAssigningEpoch = true;
-    try {
-      await this.#log.assignEpoch(leaderEpoch, epochStartOffset, { mayDefer });
-    } finally {
-      this.#isAssigningEpoch = false;
-    }
+    await this.#log.assignEpoch(leaderEpoch, epochStartOffset, { mayDefer });
     if (!isStillWanted()) return;
     assert(epochStartOffset === this.#log.logEndOffset, 'nothing is appended between two roles');
     const lastBatchEpoch = this.#log.leaderEpochs.epochOf(epochStartOffset - 1);
@@ -289,32 +276,18 @@ export class LocalReplica {
     const nowMs = this.#options.clock.monotonicMs();
     this.#apply(this.#machine.tick(nowMs));
     if (this.awaitsSuccessor && nowMs >= this.#successorDueMs) this.#acks.failAll('leadership-lost');
-    if (this.#log.lifecycle.isBlocked) this.#unblock(nowMs);
-    else this.#epochEnd = undefined;
+    const { isBlocked } = this.#log.lifecycle;
+    if (isBlocked || this.#wasBlocked) this.#options.onBlocked?.();
+    this.#wasBlocked = isBlocked;
     if (this.#isSettled(nowMs)) this.#isDormant = true;
   }
 
-  /**
-   * Deferred appends that the disk has refused would hold up transaction markers and the deletion of their segment, so
-   * the replica discards them. A leader does so in `lead`, after it has ended its epoch: followers may have copied the
-   * appends, and one epoch must never have two different records at an offset (R5).
-   */
-  #unblock(nowMs: number): void {
-    const { leader, leaderEpoch } = this.#machine;
-    if (leader !== undefined) {
-      this.#epochEnd ??= { dueMs: nowMs + (leader.isAlone ? 0 : handoverMs) };
-      const attempt = this.#epochEnd;
-      if (nowMs < attempt.dueMs) return;
-      attempt.dueMs = Number.POSITIVE_INFINITY;
-      void this.#options.endEpoch(this.#log, leaderEpoch).then(() => {
-        attempt.dueMs = this.#options.clock.monotonicMs() + epochEndRetryMs;
-      });
-    } else if (!this.isTruncating && !this.#isAssigningEpoch) {
-      this.trackTruncation(this.#log.discardDeferred()).then(this.#options.onFollowerProgress, (error: unknown) => {
-        // The log itself reports damage and permanent failures.
-        if (!(error instanceof StorageError)) throw error;
-      });
-    }
+  /** Removes the appends that block the log. A leader resigns first. Rejects with `StorageError`. */
+  async discardDeferred(): Promise<void> {
+    if (this.#machine.knowsLatestOffset) this.#renewedEpoch = this.#machine.leaderEpoch + 1;
+    if (this.#machine.role === 'leader') this.becomeIdle('storage-failed');
+    await this.trackTruncation(this.#log.discardDeferred());
+    this.#options.onFollowerProgress();
   }
 
   #isSettled(nowMs: number): boolean {
@@ -385,7 +358,7 @@ export class LocalReplica {
       const { logStartOffset, logEndOffset } = this.#log;
       this.#acks.failAll('leadership-lost', ({ endOffset }) => logStartOffset < endOffset && endOffset <= logEndOffset);
     });
-    // `lead` and `stop` only need to know when the truncation ends.
+    // `resign` only needs to know when the truncation ends.
     this.#truncation = tracked.catch(() => {});
     return tracked;
   }

@@ -380,7 +380,6 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       remote: this.#options.remote,
       paceOf: this.#options.paceOf,
       hold: this.highWatermarks,
-      endEpoch: this.#events.endEpoch,
       onWake: this.#onWake,
       onFollowerProgress: this.#onFollowerProgress,
     };

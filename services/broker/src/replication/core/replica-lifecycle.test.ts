@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { logStatuses } from '../../metadata/log-status.ts';
-import { orderOf, type Step, steps, type Target, targetOf } from './replica-lifecycle.ts';
+import { orderOf, replacements, type Step, steps, type Target, targetOf } from './replica-lifecycle.ts';
 
 const [self, other] = [
   { brokerId: 1, brokerEpoch: 10 },
@@ -77,9 +77,13 @@ test('exactly the unassigned replicas are passed to the removal gate', () => {
   expect(situations.filter(({ step, isAssigned }) => (step === 'remove') === isAssigned)).toEqual([]);
 });
 
-test('the manual has every pair of order and status', () => {
+test('the manual has every pair of order and status, and every replacement', () => {
   const page = readFileSync(new URL('../../../../../docs/internals/replica-lifecycle.md', import.meta.url), 'utf8');
   for (const [order, row] of Object.entries(steps)) {
     expect(page).toMatch(new RegExp(`\\| ${order} \\|[^|]+\\| ${statuses.map((each) => row[each]).join(' \\| ')} \\|`));
+  }
+  for (const [step, row] of Object.entries(replacements)) {
+    for (const [condition, other] of Object.entries(row))
+      expect(page).toContain(`| ${step} | ${condition} | ${other} |`);
   }
 });

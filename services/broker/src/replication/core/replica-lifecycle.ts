@@ -106,8 +106,8 @@ export function orderOf(target: Target, { roleEpoch, logEpoch, damagedAt }: Repl
 }
 
 /**
- * `open`, `recover` and `repair` change the status of the log, and the next step follows. After the other steps, the
- * replica waits for a new target or status.
+ * `open`, `recover` and `repair` change the status of the log, and `await-predecessor`, `await-comparison`, `resign`
+ * and `discard` end a condition. The next step then follows. After the other steps, the replica waits for a change.
  *
  * `end-epoch` ensures that a log is never shortened in a leader epoch in which it has fetched (row 57):
  * 1. Broker 3 has caught up, finds its log damaged, and replaces it with an empty log.
@@ -125,7 +125,14 @@ export type Step =
   | 'repair'
   | 'detach'
   | 'close'
-  | 'remove';
+  | 'remove'
+  | 'keep-leading'
+  | 'keep-following'
+  | 'await-predecessor'
+  | 'await-comparison'
+  | 'resign'
+  | 'discard'
+  | 'renew-epoch';
 
 /** The life of a replica. Even an idle replica opens its log, so that damage is reported before an election. */
 export const steps: Readonly<Record<Order, Readonly<Record<LogStatus | 'unopened', Step>>>> = {
@@ -138,3 +145,33 @@ export const steps: Readonly<Record<Order, Readonly<Record<LogStatus | 'unopened
   closed: { unopened: 'close', intact: 'close', uncertain: 'close', lost: 'close', offline: 'close' },
   deleted: { unopened: 'remove', intact: 'remove', uncertain: 'remove', lost: 'remove', offline: 'remove' },
 };
+
+/**
+ * - `has-role`: the replica already has the role of its target.
+ * - `predecessor`: the replica of an earlier topic with the same name, and so with the same directory, has not finished
+ *   its steps. A late step would change or quarantine the new log (row 18).
+ * - `comparison`: the end of the log is being compared with the other replicas after a restart. An election does not
+ *   wait for other brokers, so a leader that is outvoted resigns instead.
+ * - `truncation`: the log is being truncated. A new role would confirm records that are about to be removed (R10).
+ * - `blocked`: the disk has refused deferred appends, which hold up transaction markers and the deletion of their
+ *   segment. A leader discards them only between two epochs, because followers may have copied them, and one epoch must
+ *   never have two different records at an offset (R5).
+ */
+export type Condition = 'has-role' | 'predecessor' | 'comparison' | 'truncation' | 'blocked';
+
+/** The first condition that holds replaces the step. */
+export const replacements: Readonly<Partial<Record<Step, Partial<Record<Condition, Step>>>>> = {
+  open: { predecessor: 'await-predecessor' },
+  wait: { blocked: 'discard' },
+  lead: { 'has-role': 'keep-leading', truncation: 'resign', blocked: 'discard' },
+  follow: { 'has-role': 'keep-following', comparison: 'await-comparison', truncation: 'resign' },
+  'keep-leading': { blocked: 'renew-epoch' },
+  'keep-following': { blocked: 'discard' },
+  'await-comparison': { blocked: 'discard' },
+};
+
+/** Asks only for the conditions that matter to the step. */
+export function stepUnder(step: Step, holds: (condition: Condition) => boolean): Step {
+  const found = Object.entries(replacements[step] ?? {}).find(([condition]) => holds(condition as Condition));
+  return found === undefined ? step : stepUnder(found[1], holds);
+}

@@ -63,7 +63,6 @@ export class ReplicaWorld extends LogWorld {
       clock: this.node.runtime.clock,
       turnEnd: this.turnEnd,
       isrWriter: { changeIsr: () => new Promise(() => {}) },
-      endEpoch: async () => {},
       gate: permissiveGate,
       remote: {
         saved: { stateOf: (_) => undefined, startOf: (_) => logStartOf(undefined) },
