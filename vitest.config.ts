@@ -1,3 +1,4 @@
+import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { filesOfTiers, testFiles } from './scripts/test-tiers.ts';
@@ -7,7 +8,8 @@ const outputFile = { ...(json ? { json } : {}), ...(junit ? { junit } : {}) };
 
 /**
  * By default, every 64 MB of new buffers start a full collection, which doubles the time of a simulation with large
- * records. These options cause longer pauses instead, so the tiers with real clusters do not use them.
+ * records. These options cause longer pauses instead, so the tiers with real clusters do not use them. A worker
+ * then needs up to 3 GB.
  */
 const fewerCollections = [
   '--initial-old-space-size=256',
@@ -15,6 +17,7 @@ const fewerCollections = [
   '--no-incremental-marking',
   '--single-threaded-gc',
 ];
+const hasMemory = Math.min(totalmem(), process.constrainedMemory() || Infinity) > 4e9 * availableParallelism();
 
 export default defineConfig(({ mode }) => ({
   test: {
@@ -27,7 +30,7 @@ export default defineConfig(({ mode }) => ({
     expect: { poll: { timeout: 20_000 } },
     pool: 'forks',
     // Simulations allocate many short-lived objects. A larger young generation saves a tenth of their time.
-    execArgv: ['--min-semi-space-size=32', ...(mode === 'simulation' ? fewerCollections : [])],
+    execArgv: ['--min-semi-space-size=32', ...(mode === 'simulation' && hasMemory ? fewerCollections : [])],
     // Each process loads the sources once for all its files. A test must restore anything it replaces in a module.
     isolate: false,
     // By default, vitest leaves one processor idle.

@@ -31,7 +31,6 @@ jobs:
           - arm64
           - seeds
           - service
-          - damage
     uses: ./.github/workflows/stage.yml
     with:
       mode: pull-request

@@ -74,9 +74,16 @@ export const searches: readonly Search[] = [
     minutes: 2,
   },
   {
+    name: 'scenarios',
+    description: 'The simulation tier with more and new seeds',
+    command: 'NARU_TEST_SEED={seed} NARU_SEEDS=10 NARU_ROUNDS=3 npm run test:simulation -- --shard {shard}',
+    minutes: 5,
+    shardsCount: 4,
+  },
+  {
     name: 'slow',
     description: 'The slow tier with new seeds',
-    command: 'NARU_TEST_SEED={seed} npm run test:slow -- --shard {shard}',
+    command: 'NARU_TEST_SEED={seed} NARU_ROUNDS=2 npm run test:slow -- --shard {shard}',
     minutes: 10,
     shardsCount: 8,
     programs: ['chromium', 'nginx', 'kcat', ...arm64, ...connectServers, ...faults],

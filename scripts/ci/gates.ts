@@ -84,7 +84,6 @@ const common: readonly Stage[] = [
     programs: ['pg_ctlcluster'],
     runs: 'paired',
   },
-  inBackground('damage', 'Every pair of file type and damage', 'npm run sim:damage -- --covering --seed 1', 10),
 ];
 
 const seeds = (count: number): Stage =>
@@ -125,6 +124,7 @@ const ofAreas: readonly Stage[] = [
     programs: deployChecks,
     runs: 'paired',
   },
+  inBackground('damage', 'Every pair of file type and damage', 'npm run sim:damage -- --covering --seed 1', 10),
   inBackground('docs', 'Every public name has documentation', 'npm run docs -- --emit none', 5),
   inBackground('exhaustive', 'Every order of events for one partition', 'npm run sim:exhaustive', 30),
 ];

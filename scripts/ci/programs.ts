@@ -98,7 +98,7 @@ export function programsOfTests(files: readonly string[]): string[] {
     [/^tests\/compatibility\//, ['pg_ctlcluster']],
     [/^tests\/(processes|chaos|deploy|aged|manual)\/|\.system\./, ['openssl', 'kubectl', 'kcat', ...faults]],
     [/^tests\/package\//, arm64],
-    [/^tests\/(streams|chaos)\//, java],
+    [/^tests\/(streams\/|chaos\/|processes\/tiered)/, java],
   ];
   return needs.flatMap(([pattern, programs]) => (files.some((file) => pattern.test(file)) ? programs : []));
 }
