@@ -110,3 +110,21 @@ test('a later close of the client shortens the wait of a consumer for its connec
     await scene.client.close({ timeoutMs: 0 });
     expect(await first).toBeLessThan(100);
   }));
+
+test.each([
+  ['revoked', 0],
+  ['lost', 60_000],
+])('partitions are %s if a close waits for a handler that blocks for %i ms (G1)', (expected, blockedMs) =>
+  play(async (scene) => {
+    const calls: string[] = [];
+    const consumer = scene.consumer({ sessionTimeoutMs: 6_000, heartbeatIntervalMs: 1_000, enableAutoCommit: false });
+    consumer.subscribe(['t'], {
+      onPartitionsRevoked: () => void calls.push('revoked'),
+      onPartitionsLost: () => void calls.push('lost'),
+    });
+    void consumer.run({}, () => scene.sleep(15_000).then(() => (scene.blockedMs += blockedMs)));
+    await scene.sleep(2_000);
+    await consumer.close({ timeoutMs: 100_000 });
+    expect(calls).toEqual([expected]);
+  }),
+);

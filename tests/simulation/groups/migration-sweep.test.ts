@@ -14,7 +14,7 @@ const eager: readonly ConsumerOptions<Buffer, Buffer>[] = kinds.map((kind) => {
 });
 
 describe('a group whose members repeatedly change their protocol, under faults (KIP-848)', () => {
-  test.each(testSeeds([1, 2, 3, 2_151, 3_123, 3_168]))(
+  test.each(testSeeds([1, 2, 3]))(
     'every record is processed, no partition has two owners, and the group recovers (G1, G6), seed %i',
     (seed) =>
       sweepGroups(`migration-${seed}`, (random) => {

@@ -1,6 +1,6 @@
 import { apis, decodeAssignment, encodeAssignment, errorCodes } from '@naru/kafka-protocol';
 import { afterEach, describe, expect, test } from 'vitest';
-import { call, cluster, start, topic } from './wire-world.ts';
+import { call, cluster, connect, start, topic } from './wire-world.ts';
 
 afterEach(() => expect(cluster.failures).toEqual([]));
 
@@ -195,4 +195,26 @@ describe('a group that changes its protocol while it has members (KIP-848)', () 
     expect(generationId).toBe(3);
     expect(await syncedPartitions({ ...now, generationId })).toEqual([0, 1]);
   });
+});
+
+test('a member id that is never used does not keep an empty group from changing its protocol', async () => {
+  await begin();
+  expect((await join('')).errorCode).toBe(errorCodes.MEMBER_ID_REQUIRED);
+  expect((await consumer('c', 0)).errorCode).toBe(0);
+});
+
+test('a session begins with the response to a join, also if the group was downgraded in the meantime (G1)', async () => {
+  await begin();
+  const { memberId } = await classicMember();
+  await consumer('c', 0);
+  const other = await connect(1);
+  const { timers } = cluster.client.runtime;
+  const volume = cluster.node('b1').disk.volume('/data');
+  volume.hang();
+  timers.after(100, () => other.send(apis.consumerGroupHeartbeat, 1, { ...group, memberId: 'c', memberEpoch: -1 }));
+  timers.after(3_000, () => volume.heal());
+  const { generationId } = await join(memberId);
+  await cluster.sim.runFor(timeouts.sessionTimeoutMs - 1_000);
+  expect(await typeOfGroup()).toBe('classic');
+  expect(await beat({ ...group, memberId, generationId })).toBe(errorCodes.REBALANCE_IN_PROGRESS);
 });

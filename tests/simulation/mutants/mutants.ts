@@ -12,6 +12,7 @@ import { journalMutants } from './journal-mutants.ts';
 import { lifecycleMutants } from './lifecycle-mutants.ts';
 import { logMutants } from './log-mutants.ts';
 import { lostFileMutants } from './lost-file-mutants.ts';
+import { membershipMutants } from './membership-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { producerMutants } from './producer-mutants.ts';
 import { readMutants } from './read-mutants.ts';
@@ -408,6 +409,7 @@ export const mutants: readonly Mutant[] = [
   ...directoryMutants,
   ...journalMutants,
   ...lifecycleMutants,
+  ...membershipMutants,
   ...identityMutants,
   ...faultyNodeMutants,
   ...resourceMutants,
