@@ -28,9 +28,7 @@ jobs:
           - chaos
           - compatibility
           - connect
-          - arm64
           - seeds
-          - service
     uses: ./.github/workflows/stage.yml
     with:
       mode: pull-request

@@ -107,7 +107,7 @@ export const codeAreas: readonly Area[] = [
   },
   {
     paths: [`${client}/**`],
-    tests: ['simulation/sdk/*', 'manual/{names,samples}'],
+    tests: ['simulation/{sdk,addresses}/*', 'package/arm64.slow', 'manual/{names,samples}'],
     stages: ['compatibility', 'comparison', 'docs'],
   },
   {

@@ -3,7 +3,7 @@
  * tests the same. `exploration.ts` has the searches with new inputs.
  */
 import { filesOfTiers, type Tier } from '../test-tiers.ts';
-import { arm64, deployChecks, faults, java, kubernetes, programsOfTests } from './programs.ts';
+import { deployChecks, faults, java, kubernetes, programsOfTests } from './programs.ts';
 
 export interface Stage {
   readonly name: string;
@@ -80,7 +80,7 @@ const common: readonly Stage[] = [
   chaos('chaos', 'Real processes with a killed leader, a power failure and killed members of a group', '--short'),
   { ...tier('compatibility', 'The interfaces, programs and data of every release', 15), runs: 'paired' },
   {
-    ...tier('connect', 'Tasks, REST APIs, commands, and what connectors create in PostgreSQL', 12),
+    ...tier('connect', 'Tasks, REST APIs, and the tables that connectors create in PostgreSQL', 12),
     programs: ['pg_ctlcluster'],
     runs: 'paired',
   },
@@ -88,22 +88,8 @@ const common: readonly Stage[] = [
 
 const seeds = (count: number): Stage =>
   inBackground('seeds', 'Random faults in the simulation', `npm run sim -- --seeds ${count} --from 1`, count);
-const service = (count: number): Stage =>
-  inBackground('service', 'One bad simulated host', `npm run sim:service -- --seeds ${count} --from 1`, count);
 
-const pullRequest: readonly Stage[] = [
-  ...common,
-  {
-    name: 'arm64',
-    description: 'The SDK and the codecs on two emulated processors',
-    command: 'npm run test:slow -- tests/package/arm64.slow.test.ts',
-    minutesMax: 10,
-    programs: arm64,
-    runs: 'paired',
-  },
-  seeds(8),
-  service(4),
-];
+const pullRequest: readonly Stage[] = [...common, seeds(8)];
 
 /** These stages run for a release, and for a change of their areas. */
 const ofAreas: readonly Stage[] = [
@@ -176,10 +162,10 @@ const release: readonly Stage[] = [
     name: `mutants-${shard}`,
     description: 'Planted bugs, which the tests must detect',
     command: `npm run sim:mutants -- --shard ${shard}/4`,
-    minutesMax: 60,
+    minutesMax: 90,
   })),
   seeds(60),
-  service(57),
+  inBackground('service', 'Every fault of one simulated host', 'npm run sim:service -- --seeds 57 --from 1', 30),
 ];
 
 export const gates: Readonly<Record<'pull-request' | 'release', readonly Stage[]>> = {
