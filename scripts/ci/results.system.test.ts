@@ -31,6 +31,7 @@ test('committed, moved, edited and untracked files count as changed', () => {
 test('a stage counts only for the files on which it has passed, also after a damaged line', () => {
   const results = new Results(cwd);
   edit('.ci/reports/results.jsonl', '{"stage":');
+  edit('nohup.out');
   results.add(stage('a'), outcome(0), 1);
   for (const failed of [0, 1]) results.add(stage('b'), outcome(failed), 1);
   edit('edited');
