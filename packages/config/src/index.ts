@@ -12,5 +12,5 @@ export * from './properties.ts';
 export * from './ssl-settings.ts';
 export * from './suggestion.ts';
 export * from './text-file.ts';
-export { cannotBeUsed, formatValue } from './values.ts';
+export { cannotBeUsed, canonicalNumber, formatValue } from './values.ts';
 export * from './zookeeper-connect.ts';

@@ -143,6 +143,30 @@ function exactOf(value: unknown, number: number): bigint {
   return number === 2 ** 63 ? BigInt(longMax.text) : BigInt(number);
 }
 
+/**
+ * Spells a number such as `6.048e+08` or `1.0` so that Kafka's tools can parse it as `type`. A long keeps its digits.
+ * Any text that is not a number of this type is returned unchanged.
+ */
+export function canonicalNumber(type: string | undefined, text: string): string {
+  if (type === 'double') {
+    const number = /^-?\d+(\.\d+)?(E-?\d+)?$/.test(text) ? undefined : numberOf(text);
+    return Number.isFinite(number) ? formatValue({ type, doc: '' }, number) : text;
+  }
+  if ((type !== 'int' && type !== 'long') || !Number.isInteger(longOf(text))) return text;
+  if (Number.isSafeInteger(Number(text))) return String(Number(text));
+  const exact = wholePartOf(text.trim());
+  // A double rounds both bounds of a long outwards.
+  if (exact > BigInt(longMax.text)) return longMax.text;
+  return exact < BigInt(lowest.long.text) ? lowest.long.text : String(exact);
+}
+
+function wholePartOf(text: string): bigint {
+  const [, whole, fraction = '', exponent = '0'] = /^([+-]?\d*)(?:\.(\d*))?(?:e(.+))?$/i.exec(text) ?? [];
+  if (whole === undefined) return BigInt(text);
+  const length = whole.length + Number(exponent);
+  return BigInt((whole + fraction).padEnd(length, '0').slice(0, length));
+}
+
 /** Formats a value as Kafka does. `parseSetting` can read the result. */
 export function formatValue(setting: Setting | undefined, value: unknown): string {
   if (value === undefined || value === null) return '';

@@ -1,4 +1,4 @@
-import { formatValue, type Setting } from '@naru/config';
+import { canonicalNumber, formatValue, type Setting } from '@naru/config';
 import type { broker } from '@naru/rpc';
 import { kafkaSettings } from '../../config/generated/kafka-settings.ts';
 import { unsupportedBrokerSetting } from '../../config/unsupported-settings.ts';
@@ -28,7 +28,7 @@ export class ConfigEntries {
     // Another version of Naru wrote these overrides. They are shown so that they can be removed.
     const unknown = [...config.keys()].filter((name) => !Object.hasOwn(topicSettings, name));
     const entries = [...known, ...unknown.map((name) => ({ ...this.#entry(name, undefined, []), synonyms: [] }))];
-    return entries.map((entry) => overridden(entry, config, sources.dynamicTopic));
+    return entries.map((entry) => overridden(entry, topicSettings[entry.name], config, sources.dynamicTopic));
   }
 
   /** Kafka's clients expect all of Kafka's settings, including those that have no effect here. */
@@ -63,7 +63,7 @@ export class ConfigEntries {
       });
     this.#resourceDefaults.set(resource.type, defaults);
     return defaults
-      .map((entry) => overridden(entry, config, source))
+      .map((entry) => overridden(entry, definition.settings[entry.name], config, source))
       .filter((entry) => !definition.settings[entry.name]?.isOutdated || entry.source !== sources.default);
   }
 
@@ -96,15 +96,33 @@ export class ConfigEntries {
     levels: broker.ConfigSynonym[],
     effective: broker.ConfigSynonym = levels[0] ?? { name, value: '', source: sources.default },
   ): broker.ConfigEntry {
-    const synonyms = this.#isKafka || effective === levels[0] ? levels : [effective, ...levels];
-    return { ...effective, name, readOnly: false, sensitive: false, documentation: documentationOf(setting), synonyms };
+    const parsed = (one: broker.ConfigSynonym): broker.ConfigSynonym => ({
+      ...one,
+      value: canonicalNumber(setting?.type, one.value),
+    });
+    const synonyms = (this.#isKafka || effective === levels[0] ? levels : [effective, ...levels]).map(parsed);
+    return {
+      ...parsed(effective),
+      name,
+      readOnly: false,
+      sensitive: false,
+      documentation: documentationOf(setting),
+      synonyms,
+    };
   }
 }
 
-function overridden(entry: broker.ConfigEntry, config: ConfigOverrides, source: number): broker.ConfigEntry {
+function overridden(
+  entry: broker.ConfigEntry,
+  setting: Setting | undefined,
+  config: ConfigOverrides,
+  source: number,
+): broker.ConfigEntry {
   const { name, synonyms } = entry;
-  const value = config.get(name);
-  return value === undefined ? entry : { ...entry, value, source, synonyms: [{ name, value, source }, ...synonyms] };
+  const stored = config.get(name);
+  if (stored === undefined) return entry;
+  const value = canonicalNumber(setting?.type, stored);
+  return { ...entry, value, source, synonyms: [{ name, value, source }, ...synonyms] };
 }
 
 /** Finding the reason why a setting has no effect takes a search through patterns. */
