@@ -1,5 +1,6 @@
 import type { Client } from '@naru/client';
 import { CommandError } from './command.ts';
+import { quoted } from './doctor/finding.ts';
 import { UsageError } from './flags.ts';
 
 /** The flags with which every tool connects to a cluster. */
@@ -32,6 +33,15 @@ export const controllerFlag = {
 
 /** The values of `bootstrapFlags`, and of `--broker-list`, which is Kafka's old name of `--bootstrap-server`. */
 export type Bootstrap = { readonly [Name in keyof typeof bootstrapFlags | 'broker-list']?: string | undefined };
+
+/** A command of `naru` for a POSIX shell, which connects in the same way as the running command. */
+export function commandText(words: readonly string[], flags: Bootstrap): string {
+  const connection = Object.keys(bootstrapFlags).flatMap((name) => {
+    const value = flags[name as keyof Bootstrap];
+    return value === undefined ? [] : [`--${name}`, value];
+  });
+  return ['naru', ...words, ...connection].map(quoted).join(' ');
+}
 
 type Settings = Readonly<Record<string, unknown>>;
 

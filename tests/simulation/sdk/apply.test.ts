@@ -3,7 +3,7 @@ import { type Admin, Client } from '@naru/client';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { applyFile, type Result } from '../../../services/cli/src/apply/apply.ts';
+import { type ApplyOptions, applyFile, type Result } from '../../../services/cli/src/apply/apply.ts';
 import { parseClusterFile } from '../../../services/cli/src/apply/cluster-file.ts';
 import { exportCluster } from '../../../services/cli/src/apply/export.ts';
 import { loginsOf } from '../../../services/cli/src/apply/logins.ts';
@@ -19,10 +19,7 @@ const brokerConfig = {
 };
 
 interface Stage {
-  apply(
-    text: string,
-    options?: Parameters<typeof applyFile>[3] & { user?: string; failingCall?: number },
-  ): Promise<Result>;
+  apply(text: string, options?: Partial<ApplyOptions> & { user?: string; failingCall?: number }): Promise<Result>;
   exported(): Promise<string>;
 }
 
@@ -55,13 +52,13 @@ async function withCluster<T>(work: (stage: Stage) => Promise<T>, protocol: 'nar
     };
     const admin = new Proxy({} as Admin, { get: (_, name: string) => call.bind(undefined, name) });
     return applyFile(
-      admin,
+      user === 'ANONYMOUS' ? root : admin,
       loginsOf(settings),
       parseClusterFile(text, (_, source) => source?.name ?? 'secret'),
-      options,
+      { runtime: common.runtime, signal: new AbortController().signal, timeoutMs: 15_000, ...options },
     );
   };
-  return cluster.sim.complete(work({ apply, exported: () => exportCluster(root) }));
+  return cluster.sim.complete(work({ apply, exported: async () => (await exportCluster(root, {})).text }));
 }
 
 const names = fc.oneof(
@@ -127,7 +124,7 @@ test(
           expect(await exported()).toBe(empty);
           expect(await apply(text)).toMatchObject({ ...applied, changes });
           expect(await apply(text)).toMatchObject(unchanged);
-          expect(await apply(await exported())).toEqual({ ...unchanged, extras: [] });
+          expect(await apply(await exported())).toMatchObject({ ...unchanged, extras: [] });
           return exported();
         });
         for (const [section, entries] of Object.entries(file))
@@ -192,6 +189,7 @@ test('each flag allows only its own changes, and everything beyond the file is k
     expect(await apply(text, { 'allow-data-loss': true, 'allow-more-partitions': true })).toMatchObject(applied);
     expect(await apply(text)).toEqual({
       ...unchanged,
+      warnings: [],
       extras: [
         'topic a: segment.ms=5000',
         'topic b',
@@ -243,9 +241,46 @@ test('a file with only topics needs no permission on the cluster', () =>
     expect(await apply('topics: {name: a}', { user: 'ops' })).toMatchObject(applied);
   }));
 
-test('an ACL that can match no topic has a warning', () =>
+const denial = { principal: 'User:ops', operations: 'all', permission: 'deny' };
+const limit = { producer_byte_rate: 1 };
+/** Each entry with the fields that its warning suggests, or with undefined if it needs no warning. */
+const spellings: readonly (readonly [object, object | undefined])[] = [
+  [{ topic: 'a', principal: 'User:sh*' }, { principal: 'User:*' }],
+  [{ topic: 'b', principal: 'User: shop' }, { principal: 'User:shop' }],
+  [{ topic: 'c', principal: 'User:User:shop' }, { principal: 'User:shop' }],
+  [{ topic: 'd', principal: 'User:CN=*.example.com, O=a' }, undefined],
+  ...['topic', 'group', 'transactionalId'].flatMap((key): [object, object | undefined][] => [
+    [{ [key]: 'billing-*' }, { [key]: 'billing-', patternType: 'prefixed' }],
+    [{ [key]: '^shop-.*' }, { [key]: 'shop-', patternType: 'prefixed' }],
+    [
+      { [key]: 'shop.*', patternType: 'prefixed' },
+      { [key]: 'shop.', patternType: 'prefixed' },
+    ],
+    [{ [key]: '.*' }, { [key]: '*', patternType: 'literal' }],
+    [{ [key]: 'shop ' }, { [key]: 'shop' }],
+    [{ [key]: '*' }, undefined],
+  ]),
+  [{ user: 'User:shop' }, { user: 'shop' }],
+  [{ clientId: 'User:shop' }, undefined],
+  ...['user', 'clientId'].flatMap((key) =>
+    ['*', '<default>', 'sh*'].map((name) => [{ [key]: name }, { [key]: null }] as const),
+  ),
+];
+
+test('a name that looks like a pattern has a warning in every run, and the suggested spelling has none', () =>
   withCluster(async ({ apply }) => {
-    const acls = ['shop.*', '*', 'shop'].map((name) => ({ principal: 'User:a', topic: name, operations: 'read' }));
-    const texts = textsOf(await apply(JSON.stringify({ acls })));
-    expect(texts.map((text) => text.includes('warning'))).toEqual([true, false, false]);
+    const warningOf = async (entry: object): Promise<string | undefined> => {
+      const isQuota = 'user' in entry || 'clientId' in entry;
+      const file = isQuota ? { quotas: { ...limit, ...entry } } : { acls: { ...denial, ...entry } };
+      const result = await apply(JSON.stringify(file), { user: 'ANONYMOUS' });
+      expect(result).toMatchObject(applied);
+      return /\(warning: (.*)\)/.exec(textsOf(result).join())?.[1] ?? result.warnings[0]?.value;
+    };
+    for (const [entry, expected] of spellings) {
+      const warning = await warningOf(entry);
+      const suggested = warning && parse(warning.replace(/.*write /, '').replace(' and ', '\n'));
+      expect(suggested, warning).toEqual(expected);
+      expect(await warningOf(entry)).toBe(warning);
+      expect(await warningOf({ ...entry, ...suggested })).toBeUndefined();
+    }
   }));

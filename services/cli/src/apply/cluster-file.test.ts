@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { logConfigDefinition } from '@naru/broker/validation';
 import { afterAll, expect, test, vi } from 'vitest';
+import { Parser } from 'yaml';
 import { readClusterFile } from './local-files.ts';
 import { canLoseRecords, lossRules } from './setting-changes.ts';
 import { fileBytesMax } from './yaml-values.ts';
@@ -22,6 +23,8 @@ const sample = 'topics:\n  - name: 007\n    configs:\n      retention.ms: 922337
 test.each<[string, string | Buffer]>([
   ['a byte-order mark and CRLF', `\ufeff${sample.replaceAll('\n', '\r\n')}`],
   ['a decimal point', sample.replace('807', '807.0')],
+  ["Go's spelling of a double", sample.replace('9223372036854775807', '9.223372036854776e+18')],
+  ["JSON's spelling of a double", sample.replace('9223372036854775807', '9223372036854776000')],
   ['CR', sample.replaceAll('\n', '\r')],
   ['UTF-16', Buffer.from(`\ufeff${sample}`, 'utf16le')],
   ['several documents and an empty section', `---\nusers:\n---\n${sample}---\n`],
@@ -51,11 +54,28 @@ test.each([
   expect(mistakesOf(text)).toEqual([expect.stringMatching(expected)]);
 });
 
-test('the size, the depth and the aliases of a file are bounded', () => {
+test('the size and the aliases of a file are bounded', () => {
   expect(() => read('#'.repeat(fileBytesMax + 1))).toThrow('more than');
-  expect(mistakesOf(`topics: ${'['.repeat(10_000)}${']'.repeat(10_000)}`)).toHaveLength(1);
   const doubled = Array.from({ length: 40 }, (_, i) => `x-${i}: &a [*a, *a]\n`);
   expect(mistakesOf(`x-a: &a a\n${doubled.join('')}`)).toEqual([expect.stringContaining('aliases')]);
+});
+
+test.each(['[', '{', '{a: ', '[a: ', '- ', '? ', '- ? ', '&a [', 'a: ', ']'])(
+  'endless nesting with %j is refused after its first levels',
+  (level) => {
+    using steps = vi.spyOn(Parser.prototype, 'next');
+    expect(mistakesOf(`topics:\n  ${level.repeat(10_000)}`)).toEqual([expect.stringMatching(/^2: /)]);
+    expect(steps.mock.calls.length).toBeLessThan(200);
+  },
+);
+
+test.each<(levels: number) => string>([
+  (levels) => `${'['.repeat(levels)}a${']'.repeat(levels)}`,
+  (levels) => `${'- '.repeat(levels)}a`,
+  (levels) => `${Array.from({ length: levels }, (_, i) => `${' '.repeat(i)}a:`).join('\n ')} |\n${' '.repeat(20)}[[[[`,
+])('a file can have 16 levels (%#)', (nested) => {
+  expect(mistakesOf(`topics:\nx-a:\n ${nested(15)}`)).toEqual([]);
+  expect(mistakesOf(`topics:\nx-a:\n ${nested(16)}`)).toEqual([expect.stringContaining('too deeply')]);
 });
 
 test('passwords come from a file, a variable or the directory, without the final line break', () => {

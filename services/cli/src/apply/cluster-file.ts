@@ -132,9 +132,10 @@ function topicOf(entry: Value): TopicEntry {
 function settingOf(key: string, field: Value): Located<string> {
   try {
     if (!logConfigDefinition.has(key)) throw logConfigDefinition.unknownKey(key);
-    const value = (Array.isArray(field.content) ? field.content : [field]).map((item) => textOf(item, key)).join(',');
+    const text = (Array.isArray(field.content) ? field.content : [field]).map((item) => textOf(item, key)).join(',');
+    const value = canonicalValue(key, text);
     logConfigDefinition.parseValue(key, value);
-    return { line: field.line, value: canonicalValue(key, value) };
+    return { line: field.line, value };
   } catch (error) {
     throw error instanceof ConfigError ? new Mistake(field, error.message) : error;
   }
@@ -237,7 +238,7 @@ function wholeNumber(
   if (field === undefined) return undefined;
   const text = textOf(field, key);
   const value = Number(text);
-  if (/^\d+(\.0)?$/.test(text) && value >= min && value <= max) return { line: field.line, value };
+  if (Number.isInteger(value) && value >= min && value <= max) return { line: field.line, value };
   throw new Mistake(field, `${key} must be a whole number from ${min} to ${max}, not ${quoted(text)}`);
 }
 

@@ -12,6 +12,7 @@ export interface TopicState {
   readonly name: string;
   /** For each partition, its number of replicas once a reassignment has completed. */
   readonly replicaCounts: readonly number[];
+  readonly isMoving: boolean;
 }
 
 export interface UserState {
@@ -32,7 +33,8 @@ export async function readTopics(admin: Admin): Promise<TopicState[]> {
   return (await admin.describeTopics()).flatMap((topic) => {
     if ('error' in topic) throw topic.error;
     const replicaCounts = topic.partitions.map((one) => one.replicas.length - one.removingReplicas.length);
-    return topic.internal ? [] : { name: topic.name, replicaCounts };
+    const isMoving = topic.partitions.some((one) => one.addingReplicas.length + one.removingReplicas.length > 0);
+    return topic.internal ? [] : { name: topic.name, replicaCounts, isMoving };
   });
 }
 

@@ -1,21 +1,33 @@
 import type { AclBinding, Admin } from '@naru/client';
 import { groupBy } from '@naru/runtime';
-import { Document, isScalar, visit } from 'yaml';
+import { Document, isScalar, Scalar, visit } from 'yaml';
+import type { Bootstrap } from '../bootstrap.ts';
 import { CommandError } from '../command.ts';
 import { aclText, quotaText, resourceKeys, userText } from './cluster-file.ts';
 import { isOwnSetting, lacksAuthorizer, readTopics, readUsers, withSettings } from './cluster-state.ts';
+import { replicationDifference, replicationRemedy } from './replication.ts';
 import { canonicalValue } from './setting-changes.ts';
 
 /** Returns a file for `naru apply`. It is sorted, so that equal clusters give equal files. */
-export async function exportCluster(admin: Admin): Promise<string> {
+export async function exportCluster(
+  admin: Admin,
+  connection: Bootstrap,
+): Promise<{ text: string; warnings: string[] }> {
+  const warnings: string[] = [];
   const topics: object[] = [];
-  for await (const [{ name, replicaCounts }, { entries, error }] of withSettings(admin, await readTopics(admin))) {
+  for await (const [topic, { entries, error }] of withSettings(admin, await readTopics(admin))) {
+    const { name, replicaCounts } = topic;
     if (error !== undefined) throw new CommandError(`cannot read the settings of the topic ${name}: ${error.message}`);
     const own = entries
       .filter(isOwnSetting)
       .map((entry) => [entry.name, typed(canonicalValue(entry.name, entry.value ?? ''))] as const);
     const configs = own.length === 0 ? undefined : sortedFields(own);
-    topics.push({ name, partitions: replicaCounts.length, replicationFactor: replicaCounts[0], configs });
+    // No partition of a copy has fewer replicas than the original.
+    const factor = Math.max(...new Set(replicaCounts));
+    const difference = replicationDifference(topic, factor);
+    if (difference !== undefined) warnings.push(`${difference}; ${replicationRemedy(topic, factor, connection)}`);
+    const replicationFactor = Object.assign(new Scalar(factor), { comment: difference && ` ${difference}` });
+    topics.push({ name, partitions: replicaCounts.length, replicationFactor, configs });
   }
   const acls = await admin
     .describeAcls()
@@ -42,7 +54,8 @@ export async function exportCluster(admin: Admin): Promise<string> {
       if (/[^ -~]/.test(String(node.value))) node.type = 'QUOTE_DOUBLE';
     },
   });
-  return document.toString({ lineWidth: 0, flowCollectionPadding: false, doubleQuotedAsJSON: true });
+  const text = document.toString({ lineWidth: 0, flowCollectionPadding: false, doubleQuotedAsJSON: true });
+  return { text, warnings };
 }
 
 function aclEntries(acls: readonly AclBinding[]): object[] {

@@ -1,4 +1,3 @@
-import { topicNameProblem } from '@naru/broker/validation';
 import {
   type AclBinding,
   type Admin,
@@ -11,7 +10,16 @@ import {
   type NewTopic,
   type ScramCredentialAlteration,
 } from '@naru/client';
-import { aclText, type ClusterFile, quotaText, quoted, type TopicEntry, userText } from './cluster-file.ts';
+import type { Bootstrap } from '../bootstrap.ts';
+import {
+  aclText,
+  type ClusterFile,
+  type Located,
+  quotaText,
+  quoted,
+  type TopicEntry,
+  userText,
+} from './cluster-file.ts';
 import {
   isOwnSetting,
   lacksAuthorizer,
@@ -21,11 +29,14 @@ import {
   type UserState,
   withSettings,
 } from './cluster-state.ts';
+import { aclWarnings, quotaWarnings } from './literal-names.ts';
 import type { Logins } from './logins.ts';
+import { replicationDifference, replicationRemedy } from './replication.ts';
 import { canLoseRecords, isSameValue } from './setting-changes.ts';
 import { Mistake } from './yaml-values.ts';
 
-export interface Allowances {
+/** Suggested commands repeat the connection flags. */
+export interface PlanFlags extends Bootstrap {
   readonly 'allow-data-loss'?: boolean;
   readonly 'allow-more-partitions'?: boolean;
 }
@@ -50,15 +61,21 @@ export class Plan {
   /** What only the cluster has. */
   readonly extras: string[] = [];
   readonly mistakes: Mistake[] = [];
+  /** The warning for an entry that changes is in the text of its change instead. */
+  readonly warnings: Located<string>[] = [];
 
   refuse(place: { readonly line: number }, message: string): void {
     this.mistakes.push(new Mistake(place, message));
   }
+
+  warn({ line }: { readonly line: number }, messages: readonly string[]): void {
+    for (const value of messages) this.warnings.push({ line, value });
+  }
 }
 
-export async function planChanges(admin: Admin, logins: Logins, file: ClusterFile, allowed: Allowances): Promise<Plan> {
+export async function planChanges(admin: Admin, logins: Logins, file: ClusterFile, flags: PlanFlags): Promise<Plan> {
   const plan = new Plan();
-  await planTopics(plan, admin, file, allowed);
+  await planTopics(plan, admin, file, flags);
   // A file that has only topics needs no permission on the cluster.
   const read = <T>(section: 'users' | 'acls' | 'quotas', call: Promise<T[]>): Promise<T[] | undefined> =>
     call.catch((error: Error) => {
@@ -79,7 +96,7 @@ export async function planChanges(admin: Admin, logins: Logins, file: ClusterFil
   return plan;
 }
 
-async function planTopics(plan: Plan, admin: Admin, { topics }: ClusterFile, allowed: Allowances): Promise<void> {
+async function planTopics(plan: Plan, admin: Admin, { topics }: ClusterFile, flags: PlanFlags): Promise<void> {
   const existing = new Map((await readTopics(admin)).map((topic) => [topic.name, topic]));
   for (const { line, name, ...topic } of topics.filter((one) => !existing.has(one.name))) {
     const configs = Object.fromEntries(Array.from(topic.configs, ([key, { value }]) => [key, value]));
@@ -96,34 +113,41 @@ async function planTopics(plan: Plan, admin: Admin, { topics }: ClusterFile, all
   }
   const present = topics.filter(({ name }) => existing.has(name));
   for await (const [topic, { entries, error }] of withSettings(admin, present)) {
-    planPartitions(plan, topic, existing.get(topic.name) as TopicState, allowed);
-    if (error === undefined) planSettings(plan, topic, entries, allowed);
+    const state = existing.get(topic.name) as TopicState;
+    checkReplication(plan, topic, state, flags);
+    planPartitions(plan, topic, state, flags);
+    if (error === undefined) planSettings(plan, topic, entries, flags);
     else plan.refuse(topic, `cannot read the settings of the topic ${topic.name}: ${error.message}`);
     existing.delete(topic.name);
   }
   for (const name of existing.keys()) plan.extras.push(`topic ${name}`);
 }
 
-function planPartitions(plan: Plan, topic: TopicEntry, { replicaCounts }: TopicState, allowed: Allowances): void {
-  const { name, partitions, replicationFactor } = topic;
-  if (replicationFactor !== undefined && !replicaCounts.includes(replicationFactor.value)) {
-    plan.refuse(
-      replicationFactor,
-      `topic ${name} has the replication factor ${replicaCounts[0]}; change it with kafka-reassign-partitions.sh`,
-    );
-  }
+function checkReplication(plan: Plan, topic: TopicEntry, state: TopicState, flags: PlanFlags): void {
+  const { replicationFactor: factor } = topic;
+  const difference = factor && replicationDifference(state, factor.value);
+  if (factor === undefined || difference === undefined) return;
+  const message = `${difference}; ${replicationRemedy(state, factor.value, flags)}`;
+  // A reassignment must not stop deployments. Over Kafka's protocol, it shows only as additional replicas.
+  const mayBeMoving = state.isMoving || state.replicaCounts.every((count) => count >= factor.value);
+  if (mayBeMoving && state.replicaCounts.includes(factor.value)) plan.warn(factor, [message]);
+  else plan.refuse(factor, message);
+}
+
+function planPartitions(plan: Plan, topic: TopicEntry, { replicaCounts }: TopicState, flags: PlanFlags): void {
+  const { name, partitions } = topic;
   if (partitions === undefined || partitions.value === replicaCounts.length) return;
   const text = `topic ${name}: ${changeText('partitions', replicaCounts.length, partitions.value)}`;
   if (partitions.value < replicaCounts.length) {
     plan.refuse(partitions, `${text} is impossible, because partitions cannot be removed`);
     return;
   }
-  if (!allowed['allow-more-partitions'])
+  if (!flags['allow-more-partitions'])
     plan.refuse(partitions, `${text} moves keys to other partitions; confirm it with --allow-more-partitions`);
   plan.partitions.push({ line: partitions.line, sign: '~', text, request: { topic: name, count: partitions.value } });
 }
 
-function planSettings(plan: Plan, topic: TopicEntry, entries: readonly ConfigEntry[], allowed: Allowances): void {
+function planSettings(plan: Plan, topic: TopicEntry, entries: readonly ConfigEntry[], flags: PlanFlags): void {
   const { line, name, configs } = topic;
   const set: Record<string, string> = {};
   const details: string[] = [];
@@ -133,7 +157,7 @@ function planSettings(plan: Plan, topic: TopicEntry, entries: readonly ConfigEnt
     // An equal default is overridden too, so that the topic keeps the value when the default changes.
     if (isSame && source === 'dynamic-topic') continue;
     const text = changeText(key, isSame ? undefined : value, wanted.value);
-    if (!allowed['allow-data-loss'] && canLoseRecords(key, value, wanted.value))
+    if (!flags['allow-data-loss'] && canLoseRecords(key, value, wanted.value))
       plan.refuse(wanted, `topic ${name}: ${text} can lose records; confirm it with --allow-data-loss`);
     set[key] = wanted.value;
     details.push(text);
@@ -183,9 +207,11 @@ function planQuotas(plan: Plan, file: ClusterFile, quotas: readonly ClientQuota[
     const before = existing.get(quotaText(entity));
     const changed = [...limits].filter(([key, value]) => before?.get(key) !== value);
     const details = changed.map(([key, value]) => changeText(key, before?.get(key), value));
-    const text = detailed(quotaText(entity), details);
+    const warnings = quotaWarnings(entity);
+    const text = withWarnings(detailed(quotaText(entity), details), warnings);
     const request = { entity, set: Object.fromEntries(changed) };
     if (changed.length > 0) plan.quotas.push({ line, sign: before === undefined ? '+' : '~', text, request });
+    else plan.warn({ line }, warnings);
     for (const key of limits.keys()) before?.delete(key);
   }
   for (const [subject, limits] of existing) {
@@ -196,7 +222,9 @@ function planQuotas(plan: Plan, file: ClusterFile, quotas: readonly ClientQuota[
 function planAcls(plan: Plan, file: ClusterFile, acls: readonly AclBinding[]): void {
   const existing = new Set(acls.map(aclText));
   for (const [text, { line, value }] of new Map(file.acls.map((acl) => [aclText(acl.value), acl]))) {
-    if (!existing.delete(text)) plan.acls.push({ line, sign: '+', text: text + warningOf(value), request: value });
+    const warnings = aclWarnings(value);
+    if (existing.delete(text)) plan.warn({ line }, warnings);
+    else plan.acls.push({ line, sign: '+', text: withWarnings(text, warnings), request: value });
   }
   for (const text of existing) plan.extras.push(text);
   // A broker stores a large request in several writes, in this order.
@@ -215,10 +243,8 @@ function planAcls(plan: Plan, file: ClusterFile, acls: readonly AclBinding[]): v
   );
 }
 
-/** Brokers accept an ACL for a topic such as `shop.*`, so an export can contain it, and it cannot be a mistake. */
-function warningOf({ pattern: { type, name } }: AclBinding): string {
-  if (type !== 'topic' || name === '*' || topicNameProblem(name) === undefined) return '';
-  return ' (warning: no topic can have this name; a prefix needs patternType: prefixed, and no *)';
+function withWarnings(text: string, warnings: readonly string[]): string {
+  return [text, ...warnings.map((warning) => `(warning: ${warning})`)].join(' ');
 }
 
 function changeText(key: string, before: string | number | undefined, after: string | number): string {

@@ -14,12 +14,18 @@ export function reportOf(path: string, result: Result): string {
   ].join('\n');
 }
 
-function summaryOf({ outcome, changes }: Result): string {
+/** The operations of one ACL have the same warning. */
+export function warningsOf(path: string, { warnings }: Result): Set<string> {
+  return new Set(warnings.map(({ line, value }) => `${path}:${line}: warning: ${value}`));
+}
+
+function summaryOf({ outcome, changes, mistakes }: Result): string {
   if (outcome === 'refused') return 'Nothing was changed.';
-  if (outcome === 'interrupted')
+  if (outcome === 'interrupted' && mistakes.length > 0)
     return 'The file may be applied only in part. Remove the cause and run the command again.';
   const count = changes.filter(({ sign }) => sign !== '=').length;
-  if (count === 0) return changes.length === 0 ? 'No changes.' : 'No changes, unless a password differed.';
   const counted = `${count} ${count === 1 ? 'change' : 'changes'}`;
+  if (outcome === 'interrupted') return `Interrupted after ${counted}. Run the same command again to make the others.`;
+  if (count === 0) return changes.length === 0 ? 'No changes.' : 'No changes, unless a password differed.';
   return outcome === 'planned' ? `Dry run: ${counted} would be made.` : `Made ${counted}.`;
 }

@@ -1,4 +1,5 @@
 import { type LogConfig, logConfigDefinition } from '@naru/broker/validation';
+import { canonicalNumber } from '@naru/config';
 
 type Rule<T> = (before: T, after: T) => boolean;
 
@@ -51,13 +52,17 @@ function parsed(name: string, text: string): unknown {
   return Array.isArray(value) ? value.toSorted() : value;
 }
 
-/** Some programs write a whole number as `1.0`. Brokers would return that text, which other tools cannot parse. */
+/** Kafka rejects a number such as `6.048e+08`, and brokers up to 0.7.0 describe it in that spelling. */
 export function canonicalValue(name: string, text: string): string {
   const type = logConfigDefinition.settingOf(name)?.type;
-  return type === 'int' || type === 'long' ? text.replace(/\.0+$/, '') : text;
+  // Programs that hold numbers as doubles write Long.MAX_VALUE to JSON like this.
+  return type === 'long' && text === String(2 ** 63) ? String(2n ** 63n - 1n) : canonicalNumber(type, text);
 }
 
 export function isSameValue(name: string, before: string, after: string): boolean {
+  // Parsing makes all longs beyond 2^53 equal.
+  if (logConfigDefinition.settingOf(name)?.type === 'long')
+    return canonicalValue(name, before) === canonicalValue(name, after);
   return String(parsed(name, before)) === String(parsed(name, after));
 }
 

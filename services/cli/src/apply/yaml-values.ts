@@ -1,11 +1,23 @@
 import { closest } from '@naru/config';
-import { isAlias, isScalar, isSeq, LineCounter, type ParsedNode, parseAllDocuments, type YAMLError } from 'yaml';
+import {
+  Composer,
+  type CST,
+  isAlias,
+  isScalar,
+  isSeq,
+  Lexer,
+  LineCounter,
+  type ParsedNode,
+  Parser,
+  type YAMLError,
+} from 'yaml';
 
 /** The parser needs about a hundred times the size of its input. */
 export const fileBytesMax = 4 * 1024 * 1024;
 /** The size of a file with its aliases expanded: one for each value and each character. */
 const expandedMax = 2 * fileBytesMax;
 const depthMax = 16;
+const tooDeep = `the values are nested too deeply; the limit is ${depthMax} levels`;
 
 /** The reason why a line of the file cannot be applied. */
 export class Mistake extends Error {
@@ -28,19 +40,30 @@ export interface Value {
 /** Returns the documents of a text in YAML or JSON. Throws a `Mistake`. */
 export function parseValues(text: string): Value[] {
   const lineCounter = new LineCounter();
-  // The library compares every pair of keys, and its pretty errors quote the line, which may contain a password.
-  const options = { lineCounter, prettyErrors: false, uniqueKeys: false };
   const reader = new ValueReader(lineCounter);
-  try {
-    return parseAllDocuments(text.replace(/\r+\n?/g, lineEnds), options).map(({ errors, warnings, contents }) => {
-      const error = errors[0] ?? warnings[0];
-      if (error !== undefined) throw new Mistake(lineCounter.linePos(error.pos[0]), syntaxText(error));
-      return reader.read(contents, 0);
-    });
-  } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
-    throw new Mistake({ line: lineCounter.lineStarts.length }, 'the values are nested too deeply');
+  const tokens = tokensOf(text.replace(/\r+\n?/g, lineEnds), lineCounter);
+  // The library would compare every pair of keys.
+  return Array.from(new Composer({ uniqueKeys: false }).compose(tokens), ({ errors, warnings, contents }) => {
+    const error = errors[0] ?? warnings[0];
+    if (error !== undefined) throw new Mistake(lineCounter.linePos(error.pos[0]), syntaxText(error));
+    return reader.read(contents, 0);
+  });
+}
+
+/** Checks the depth while the syntax tree grows, because each level takes about a kilobyte. */
+function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
+  const parser = new Parser(lines.addNewLine);
+  lines.addNewLine(0);
+  for (const lexeme of new Lexer().lex(text)) {
+    for (const token of parser.next(lexeme)) {
+      yield token;
+      // Only the first error is reported, and each further bracket could be another.
+      if (token.type === 'error') return yield* parser.end();
+    }
+    // The stack also has the document and the value at depth 0.
+    if (parser.stack.length > depthMax + 2) throw new Mistake(lines.linePos(parser.offset), tooDeep);
   }
+  yield* parser.end();
 }
 
 /** A file that was converted twice ends its lines with two carriage returns and a line feed. */
@@ -67,7 +90,7 @@ class ValueReader {
   read(node: ParsedNode | null, depth: number): Value {
     if (node === null) return { line: 1, content: undefined };
     const { line } = this.#lines.linePos(node.range[0]);
-    if (depth > depthMax) throw new Mistake({ line }, 'the values are nested too deeply');
+    if (depth > depthMax) throw new Mistake({ line }, tooDeep);
     const before = this.#size++;
     const value = { line, content: this.#contentOf(node, line, depth + 1) };
     if (this.#size > expandedMax) throw new Mistake(value, 'the aliases make the file too large; split it');

@@ -1,3 +1,5 @@
+import { constants } from 'node:os';
+import { createNodeRuntime } from '@naru/runtime/node';
 import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
 import { parseFlags, UsageError } from '../flags.ts';
@@ -25,23 +27,47 @@ export const command: Command<typeof flags> = {
     const { values, positional } = parseFlags(flags, argv, 1);
     const [path] = positional;
     if (path === undefined) throw new UsageError('name the file to apply, or - for standard input');
-    const [{ readClusterFile }, { applyFile }, { loginsOf }, { reportOf }] = await Promise.all([
+    const [{ readClusterFile }, { applyFile }, { loginsOf }, { reportOf, warningsOf }] = await Promise.all([
       import('../apply/local-files.ts'),
       import('../apply/apply.ts'),
       import('../apply/logins.ts'),
       import('../apply/report.ts'),
     ]);
     const file = readClusterFile(path, values['password-dir']);
-    const result = await withClient(values, {}, async (client, settings) => {
+    const interruption = new AbortController();
+    const { signal } = interruption;
+    const interrupt = (name: NodeJS.Signals): void => interruption.abort(name);
+    return withClient(values, {}, async (client, settings) => {
       const admin = client.admin();
-      const applied = await applyFile(admin, loginsOf(settings), file, values);
+      const timeoutMs = Number(settings['default.api.timeout.ms']);
+      const options = { ...values, runtime: createNodeRuntime(), signal, timeoutMs, onQuotaWait: quotaNotice() };
+      process.on('SIGINT', interrupt).on('SIGTERM', interrupt);
+      const result = await applyFile(admin, loginsOf(settings), file, options);
       const codecs = file.topics.map(({ configs }) => configs.get('compression.type')?.value);
-      if (applied.mistakes.length === 0) await warnOfUnusedCompression(admin, codecs);
-      return applied;
+      if (result.mistakes.length === 0 && !signal.aborted) await warnOfUnusedCompression(admin, codecs, values);
+      process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
+      for (const warning of warningsOf(path, result)) process.stderr.write(`${warning}\n`);
+      if (signal.aborted) return endBy(signal.reason, reportOf(path, result));
+      if (result.mistakes.length > 0) throw new CommandError(reportOf(path, result));
+      // No change is printed earlier, because a closed pipe would interrupt the command.
+      process.stdout.write(`${reportOf(path, result)}\n`);
+      return 0;
     });
-    // Nothing is printed earlier, because a closed pipe ends the process with status 0.
-    if (result.mistakes.length > 0) throw new CommandError(reportOf(path, result));
-    process.stdout.write(`${reportOf(path, result)}\n`);
-    return 0;
   },
 };
+
+function quotaNotice(): () => void {
+  let isDue = true;
+  return () => {
+    if (isDue) process.stderr.write('Waiting for the quota controller_mutation_rate.\n');
+    isDue = false;
+  };
+}
+
+/** A shell continues its script unless the signal itself ends the command. */
+async function endBy(signal: NodeJS.Signals, report: string): Promise<number> {
+  await new Promise((resolve) => process.stderr.write(`${report}\n`, resolve));
+  process.kill(process.pid, signal);
+  // The first process of a container ignores the signal.
+  return 128 + constants.signals[signal];
+}

@@ -94,7 +94,7 @@ export const command: Command<typeof flags> = {
       orThrow(await admin.incrementalAlterConfigs([{ resource, ...change }]));
       const what = entity.isDefault ? 'default config for brokers in the cluster' : `config for ${titleOf(resource)}`;
       process.stdout.write(`Completed updating ${what}.\n`);
-      if (resource.type === 'topic') await warnOfUnusedCompression(admin, [change.set['compression.type']]);
+      if (resource.type === 'topic') await warnOfUnusedCompression(admin, [change.set['compression.type']], values);
       return 0;
     };
     return explained(() => withClient(values, {}, (client) => work(client.admin())));

@@ -10,7 +10,9 @@ export const command: Command<typeof bootstrapFlags> = {
   run: async (argv) => {
     const { values } = parseFlags(bootstrapFlags, argv);
     const { exportCluster } = await import('../apply/export.ts');
-    process.stdout.write(await withClient(values, {}, (client) => exportCluster(client.admin())));
+    const { text, warnings } = await withClient(values, {}, (client) => exportCluster(client.admin(), values));
+    for (const warning of warnings) process.stderr.write(`WARNING: ${warning}\n`);
+    process.stdout.write(text);
     return 0;
   },
 };

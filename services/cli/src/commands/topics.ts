@@ -156,7 +156,7 @@ async function create(admin: Admin, values: Values): Promise<number> {
   ]);
   orThrow(outcomes);
   process.stdout.write(`Created topic ${name}.\n`);
-  await warnOfUnusedCompression(admin, [configs['compression.type']]);
+  await warnOfUnusedCompression(admin, [configs['compression.type']], values);
   return 0;
 }
 
@@ -203,7 +203,7 @@ async function alter(admin: Admin, values: Values): Promise<number> {
     orThrow(await admin.incrementalAlterConfigs([{ resource: { type: 'topic', name }, ...change }]));
     process.stdout.write(`Updated config for topic ${name}.\n`);
   }
-  await warnOfUnusedCompression(admin, [change.set['compression.type']]);
+  await warnOfUnusedCompression(admin, [change.set['compression.type']], values);
   if (count === undefined) return 0;
   const text = values['replica-assignment'];
   // As in Kafka, the assignment lists all partitions, and only the entries of the new ones are used.
