@@ -5,7 +5,7 @@
   ansible.builtin.import_playbook: groups.yml
 
 - name: Apply the topics, users, ACLs and quotas
-  hosts: brokers[0]
+  hosts: command_host
   gather_facts: false
   become: true
   tasks:

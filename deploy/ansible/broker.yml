@@ -84,8 +84,26 @@
     - role: broker
       when: not ansible_check_mode
 
+# A broker that an earlier run has started in vain needs no change, but the work is not done.
+- name: Verify the unchanged brokers
+  hosts: brokers
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Wait for the brokers that were not ready
+      ansible.builtin.include_role:
+        name: broker
+        tasks_from: wait-ready
+      loop: >-
+        {{ broker_states | default([]) | rejectattr('is_pending') | rejectattr('is_ready') | map(attribute='number')
+           | list }}
+      loop_control:
+        loop_var: broker_number
+      when: not (ansible_check_mode or is_restoring | default(false) | bool)
+
 - name: Enable the backup
-  hosts: brokers[0]
+  hosts: command_host
   gather_facts: false
   become: true
   tasks:

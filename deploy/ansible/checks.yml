@@ -49,6 +49,12 @@
         name: security
         tasks_from: find
 
+    - name: Compare the inventory with the running cluster
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: check-members
+      run_once: true
+
     - name: Check the certificates
       ansible.builtin.import_role:
         name: security

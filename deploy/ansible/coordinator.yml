@@ -79,3 +79,16 @@
   roles:
     - role: coordinator
       when: not ansible_check_mode
+
+# A coordinator that an earlier run has started in vain needs no change, but the work is not done.
+- name: Verify the unchanged coordinators
+  hosts: "coordinators_to_none{{ round | default('') }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Wait for a coordinator that was not ready
+      ansible.builtin.include_role:
+        name: coordinator
+        tasks_from: wait
+      when: coordinator_rank | int == 0 and not ansible_check_mode

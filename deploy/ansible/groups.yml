@@ -22,3 +22,16 @@
         # Each group is numbered from 1, unless a host is in both groups. A host has only one id.
         numbered: "{{ (zookeepers + kafkas) | unique if zookeepers | intersect(kafkas) else groups[item.0] }}"
         manifest: "{{ lookup('ansible.builtin.file', playbook_dir ~ '/../../package.json') | from_json }}"
+
+# With --limit, a play for brokers[0] could be skipped without a failure.
+- name: Choose the host that runs the commands for the whole cluster
+  hosts: brokers
+  gather_facts: false
+  become: false
+  tasks:
+    - name: Choose the first host within --limit
+      ansible.builtin.add_host:
+        name: "{{ ansible_play_hosts | first }}"
+        groups: command_host
+      changed_when: false
+      when: "'command_host' not in groups"

@@ -22,6 +22,11 @@
         quiet: true
       run_once: true
 
+    - name: Check that the hosts belong to this cluster
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: survey
+
     - name: Delete the data
       ansible.builtin.import_role:
         name: common

@@ -45,6 +45,7 @@
       ansible.builtin.include_role:
         name: broker
         tasks_from: wait-ready
+        public: true
       loop: "{{ broker_states | map(attribute='number') | list }}"
       loop_control:
         loop_var: broker_number
@@ -54,6 +55,10 @@
       ansible.builtin.debug:
         msg:
           - The cluster is restored. Run connect.yml and monitoring.yml if you use them, and restart all clients.
-          - The backup is SUSPENDED. Unless this is a rehearsal, continue it with 'naru backup resume'.
+          - >-
+            The backup is SUSPENDED. Unless this is a rehearsal, run this on {{ inventory_hostname }}:
+            `sudo /usr/local/naru/bin/naru backup resume {{ broker_tool_options }}`
+      vars:
+        broker_number: 1
       run_once: true
       when: not ansible_check_mode

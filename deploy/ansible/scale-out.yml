@@ -6,7 +6,7 @@
   ansible.builtin.import_playbook: broker.yml
 
 - name: Move partitions to the new brokers
-  hosts: brokers[0]
+  hosts: command_host
   gather_facts: false
   become: true
   tasks:

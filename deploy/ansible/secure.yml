@@ -30,6 +30,14 @@
         quiet: true
       run_once: true
 
+    - name: Check that all hosts take part
+      ansible.builtin.assert:
+        that: (groups.coordinators + groups.brokers) is subset(ansible_play_hosts)
+        fail_msg: Run secure.yml without --limit, because nodes that are two stages apart cannot reach each other.
+        quiet: true
+      run_once: true
+      when: security_found | int < 3
+
 # The default of 9 skips the control machine, which takes part in the check of the inventory.
 - name: Stage 1, coordinators
   ansible.builtin.import_playbook: coordinator.yml

@@ -21,5 +21,6 @@ export const descriptions: Descriptions = {
   aws: 'aws-up.yml and aws-down.yml create, grow, repair and delete resources in moto, and change no foreign ones',
   'aws-hosts': 'All of aws-up.yml: a sign-in to the console, a further host, an unmounted volume and its alert',
   hosts: 'The playbooks, applied over ssh to hosts that run systemd',
+  mistakes: 'Lost hosts, foreign keys and --limit on running hosts, and the advice of the refusals. Not with --short',
   upgrade: 'The upgrade of hosts from 0.1.0, and their migration to TLS and authentication. Not with --short',
 };

@@ -19,6 +19,8 @@ interface Step {
   readonly file?: string | Buffer;
   readonly variables?: object;
   readonly isCheck?: boolean;
+  /** Adds the variables that the previous run has suggested. */
+  readonly followsAdvice?: boolean;
   /** The group into which broker.yml has put the host. */
   readonly group?: string;
 }
@@ -36,7 +38,7 @@ function step(what: string, outcome: Step['outcome'], prints: string, more?: Par
 const firstStep = step('applies the file', 'changed', 'Made 6 changes');
 const steps: readonly Step[] = [
   step('only prints the difference with --check', 'changed', '6 changes would be made', { isCheck: true }),
-  step('leaves a restored cluster alone', 'unchanged', 'ok=0', { variables: { is_restoring: true } }),
+  step('leaves a restored cluster alone', 'unchanged', 'ok=1 ', { variables: { is_restoring: true } }),
   firstStep,
   step('can be repeated, also in UTF-16', 'unchanged', 'No changes.', {
     file: Buffer.from(`\ufeff${clusterFileOfManual}`, 'utf16le'),
@@ -50,7 +52,7 @@ const steps: readonly Step[] = [
   }),
   step('makes a confirmed change', 'changed', '-> 1000', {
     file: shorter,
-    variables: { apply_options: '--allow-data-loss' },
+    followsAdvice: true,
   }),
   step('works without TLS', 'changed', '+ topic plain', {
     file: 'topics: [name: plain]',
@@ -92,15 +94,19 @@ export async function checkApply(play: Play, folder: string, form: Form, check: 
     naru_version: '0.7.0',
     security_stage: 4,
   };
-  for (const { what, outcome, prints, file, variables, isCheck, group } of form === 'short' ? [firstStep] : steps) {
+  let advice = '';
+  for (const each of form === 'short' ? [firstStep] : steps) {
+    const { what, outcome, prints, file, variables, isCheck, followsAdvice, group } = each;
     writeFileSync(join(folder, 'cluster.yaml'), file ?? clusterFileOfManual);
     writeFileSync(join(folder, 'extra.yml'), stringify({ ...common, ...variables }));
     const inventory = ['coordinators', 'brokers', group ?? 'brokers_to_keep'].map((name) => `[${name}]\napplying\n`);
     const argv = ['apply.yml', '-vvvv', '--diff', `-e@${folder}/extra.yml`, ...(isCheck ? ['--check'] : [])];
+    if (followsAdvice) argv.push('-e', advice);
     const { isGood, changed, output, warnings } = await play(inventory.join(''), argv, {
       SHOP_PASSWORD: password,
       TMPDIR: temporary,
     });
+    advice = /again with -e '(.*?)'/.exec(output)?.[1] ?? '';
     const actual = !isGood ? 'failed' : changed > 0 ? 'changed' : 'unchanged';
     const problems = [
       ...(actual === outcome && output.includes(prints) ? [] : [`${actual}: ${output.slice(-1_500)}`]),

@@ -70,9 +70,9 @@ export class Cluster {
     return played;
   }
 
-  /** Runs a playbook that must reject the edited inventory. */
-  refuse(name: string, edit: (inventory: string) => string): Promise<Played> {
-    return this.#playbooks.play(name, edit(this.#inventory));
+  /** Runs a playbook that may reject the edited inventory. */
+  refuse(name: string, edit: (inventory: string) => string, ...argv: string[]): Promise<Played> {
+    return this.#playbooks.play(name, edit(this.#inventory), ...argv);
   }
 
   async upgrade(version: string): Promise<void> {

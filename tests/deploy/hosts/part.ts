@@ -3,6 +3,7 @@ import type { Part, Results } from '../part.ts';
 import { Cluster } from './cluster.ts';
 import { hostTools, openSite } from './host.ts';
 import { debianImage } from './image.ts';
+import { checkMistakes } from './mistakes.ts';
 import { Playbooks } from './playbooks.ts';
 import { buildReleases, earlier, type Releases } from './releases.ts';
 import { deploy, upgrade } from './scenarios.ts';
@@ -15,6 +16,12 @@ export const parts: readonly Part[] = (['oldest', 'newest'] as const).flatMap((a
     {
       name: `hosts${suffix}`,
       run: (results, form) => inFreshHosts(results, age, (cluster) => deploy(cluster, form, results)),
+    },
+    {
+      name: `mistakes${suffix}`,
+      async run(results, form) {
+        if (form === 'whole') await inFreshHosts(results, age, (cluster) => checkMistakes(cluster, results));
+      },
     },
     // Upgrades a plaintext cluster of release 0.1.0 to the current version with TLS and authentication.
     {

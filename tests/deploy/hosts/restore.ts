@@ -6,6 +6,7 @@ import type { Results } from '../part.ts';
 import { accessKey, s3ServerAt } from '../s3-server.ts';
 import type { Cluster } from './cluster.ts';
 import { dryRun } from './dry-run.ts';
+import type { Host } from './host.ts';
 import { controlAddress } from './world.ts';
 
 const recordCount = 1_000;
@@ -48,12 +49,12 @@ async function save(cluster: Cluster): Promise<string> {
 async function restore(cluster: Cluster, results: Results, variables: object, saved: string): Promise<void> {
   // The brokers of a host start in turn, and none becomes ready before the last has downloaded its replicas.
   const options = ['-e', JSON.stringify({ ...variables, brokers_per_host: '{{ 2 if node_id | int == 1 else 1 }}' })];
-  await cluster.play('restore', ...options);
+  const { output: advice } = await cluster.play('restore', ...options);
   const restored = await contentsOf(cluster);
   results.check('records, offsets and ACLs are restored', restored === saved, restored.slice(0, 400));
   const { changed, output } = await cluster.play('site', ...options);
   results.check('site.yml leaves the backup suspended', changed === 0 && output.includes('is suspended'), `${changed}`);
-  await tool(cluster, 'naru backup resume --force');
+  await (cluster.hosts[0] as Host).must(`${/`(.* backup resume .*)`/.exec(advice)?.[1]} --force`);
   await tool(cluster, 'naru backup now');
   const { stdout } = await cluster.site.world.run([launcher('naru'), 'doctor', ...cluster.connection('secure')]);
   results.check('the doctor shows the new point', /backup: active, .* is \d+ s old/.test(stdout), stdout);

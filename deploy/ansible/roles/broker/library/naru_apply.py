@@ -12,12 +12,14 @@ options:
   name: {description: The name of the file in messages., type: str, required: true}
   content: {description: The file in Base64., type: str, required: true}
   options: {description: Further arguments of the command., type: str, required: true}
+  connection: {description: The connection flags for suggested commands., type: str, required: true}
   settings: {description: The client settings., type: str, required: true}
   passwords: {description: The password of each user., type: raw, required: true}
 """
 
 import base64
 import os
+import re
 import resource
 import shlex
 import tempfile
@@ -62,7 +64,8 @@ def run(module, directory):
 
 
 def main():
-    texts = {name: {"type": "str", "required": True} for name in ("program", "name", "content", "options", "settings")}
+    names = ("program", "name", "content", "options", "connection", "settings")
+    texts = {name: {"type": "str", "required": True} for name in names}
     # With no_log on the option, Ansible would mask each word of the output that equals a password, and so reveal it.
     passwords = {"type": "raw", "required": True, "no_log": False}
     module = AnsibleModule(argument_spec=dict(texts, passwords=passwords), supports_check_mode=True)
@@ -73,11 +76,19 @@ def main():
         module.exit_json(outcome="failed", lines=["Naru is not installed on this host. Run site.yml."])
     with tempfile.TemporaryDirectory(prefix="naru-apply-") as directory:
         status, output, errors = run(module, directory)
+    # The client settings of this run disappear with it.
+    pasteable = r"run on this host: `sudo %(program)s \1 %(connection)s`" % module.params
+    errors = re.sub("run: naru (.*) --bootstrap-server .*", pasteable, errors)
     lines = (errors + output).splitlines()
     outcome = "done" if status == 0 else "refused" if "Nothing was changed." in lines else "failed"
     changed = outcome != "refused" and any(line.startswith(("+ ", "~ ")) for line in lines)
     if "cannot read the password" in errors or "needs a password" in errors:
         lines.append("The playbooks take the password of each user from apply_passwords.")
+    missing = re.findall(r"confirm it with (--allow-[a-z-]+)", errors)
+    if missing:
+        flags = sorted(set(missing + re.findall(r"--allow-[a-z-]+", module.params["options"])))
+        # Ansible prints double quotes and backslashes escaped, so the advice can contain neither.
+        lines.append("To confirm, run the playbook again with -e '{apply_options: %s}'" % " ".join(flags))
     module.exit_json(changed=changed, outcome=outcome, lines=lines)
 
 

@@ -46,6 +46,7 @@
         options: >-
           {{ apply_options }} --bootstrap-server
           {{ advertised_host }}:{{ broker_secure_client_port if security_stage | int > 0 else broker_client_port }}
+        connection: "{{ broker_tool_options }}"
         settings: >-
           {{ lookup('ansible.builtin.file', apply_client_file) | regex_replace('(?m)^ssl[.]keystore.*', '')
              if security_stage | int > 0 and apply_client_file is file else '' }}

@@ -51,6 +51,7 @@
       id: "{{ broker_id }}"
       runs: "{{ service_runs | bool }}"
       serves: "{{ broker_serves | bool }}"
+      is_ready: "{{ broker_statuses[1] == 200 }}"
       is_pending: >-
         {{ not service_runs | bool or restart_all | bool and broker_serves | bool
            or service_is_stale | bool or release_link is changed or common_backup_environment is changed

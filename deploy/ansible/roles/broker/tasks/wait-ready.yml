@@ -16,8 +16,8 @@
     that: broker_ready.status == 200
     fail_msg: >-
       Broker {{ broker_id }} on {{ inventory_hostname }} did not become ready within {{ wait_seconds }} seconds. The
-      remaining brokers were not changed. See journalctl -u {{ service_name }}. Response: {{ broker_ready.content |
-      default(broker_ready.msg) | default('none') }}
+      remaining brokers were not changed. See sudo journalctl -u {{ service_name }}. Response:
+      {{ broker_ready.content | default(broker_ready.msg) | default('none') }}
     quiet: true
 
 - name: Wait until all replicas are in sync on broker {{ broker_id }}

@@ -56,6 +56,10 @@ start_seconds: 90
 wait_seconds: 600
 # Restarts nodes even if nothing has changed.
 restart_all: false
+# Each of these overrides one refusal. Set them with -e for one run; see docs/operations/ansible-checks.md.
+allow_unlisted_nodes: false
+replace_ca: false
+reuse_security_dir: false
 
 # An empty bind address covers IPv4 and IPv6. Nodes of earlier releases keep their address, so that they do not restart.
 all_interfaces: "{{ '' if naru_version is version('0.3.0', '>=') else '0.0.0.0' }}"

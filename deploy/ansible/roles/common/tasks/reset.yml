@@ -24,6 +24,11 @@
 
 - name: Report the next step
   ansible.builtin.debug:
-    msg: The nodes are stopped and their data is deleted. Run site.yml to start an empty cluster.
+    msg: >-
+      The nodes are stopped and their data is deleted.
+      {{ 'The data on ' ~ excluded | join(', ') ~ ' REMAINS, because of --limit.' if excluded
+         else 'Run site.yml to start an empty cluster.' }}
+  vars:
+    excluded: "{{ naru_hosts | difference(ansible_play_hosts) | sort }}"
   run_once: true
   when: not ansible_check_mode

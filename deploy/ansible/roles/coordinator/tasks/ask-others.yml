@@ -8,7 +8,7 @@
     timeout: "{{ wait_seconds }}"
     msg: >-
       The coordinator on {{ inventory_hostname }} was not stopped, because the coordinator on {{ other }} is not running
-      and the majority could be lost. Start that coordinator first: systemctl start naru-coordinator
+      and the majority could be lost. Start that coordinator first: sudo systemctl start naru-coordinator
   delegate_to: "{{ other }}"
   loop: "{{ groups.coordinators | difference([inventory_hostname]) }}"
   loop_control:

@@ -37,5 +37,6 @@
     fail_msg: >-
       Of {{ groups.coordinators | length }} coordinators, only those on {{ coordinators_with_data | join(', ') }} have
       data. Restore the disks of the others, or see "Recover from a lost majority" in docs/operations/recovery.md. If
-      this cluster was never used, repeat with -e coordinators_are_new=true.
+      this cluster was never used, repeat with -e coordinators_are_new=true. To enlarge a quorum this much, first add
+      the coordinators one at a time, as docs/operations/coordinators.md describes.
     quiet: true

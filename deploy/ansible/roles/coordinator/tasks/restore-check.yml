@@ -29,5 +29,5 @@
     fail_msg: >-
       Nothing was restored, because {{ inventory_hostname }} has running nodes or their data: {{
       coordinator_occupied.stdout_lines | join(', ') }}. Restore onto other hosts, or stop the nodes with
-      systemctl stop 'naru-*' and move their directories out of data_dirs.
+      sudo systemctl stop 'naru-*' and move their directories out of data_dirs.
     quiet: true

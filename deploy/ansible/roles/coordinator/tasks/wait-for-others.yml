@@ -18,7 +18,7 @@
     that: coordinator_can_restart.status in [200, 404]
     fail_msg: >-
       The coordinator on {{ inventory_hostname }} was not stopped, because the majority could be lost. Start the other
-      coordinators first (systemctl start naru-coordinator). Response: {{ coordinator_can_restart.content |
+      coordinators first (sudo systemctl start naru-coordinator). Response: {{ coordinator_can_restart.content |
       default(coordinator_can_restart.msg) | default('none') }}
     quiet: true
   when: coordinator_rank | int > 0

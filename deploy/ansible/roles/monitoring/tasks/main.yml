@@ -42,7 +42,13 @@
     src: "{{ item }}.yml.j2"
     dest: "{{ monitoring_home }}/{{ item }}/{{ cluster_name }}.yml"
     mode: "0644"
+    force: "{{ item == 'hosts' or monitoring_knows_all_ports | bool }}"
   loop: [targets, hosts]
+
+- name: Report that the targets are not updated
+  ansible.builtin.debug:
+    msg: The list of nodes that Prometheus scrapes may be INCOMPLETE. Run monitoring.yml without --limit to update it.
+  when: not monitoring_knows_all_ports | bool
 
 - name: Install Prometheus
   ansible.builtin.include_tasks: prometheus.yml

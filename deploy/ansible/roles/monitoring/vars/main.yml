@@ -61,3 +61,7 @@ monitoring_download: /var/cache/{{ monitoring_archive | basename }}
 monitoring_checksums: >-
   {{ monitoring_archive ~ '.sha256' if monitoring_name == 'grafana' and not monitoring_mirror
      else monitoring_source ~ '/sha256sums.txt' }}
+
+# The ports of the hosts outside of --limit have not been read.
+monitoring_knows_all_ports: >-
+  {{ naru_hosts | map('extract', hostvars) | selectattr('monitoring_ports', 'undefined') | list == [] }}

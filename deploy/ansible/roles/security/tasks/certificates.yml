@@ -1,12 +1,6 @@
 ---
-# Certificates from a new CA would disconnect the nodes from each other.
-- name: Check that this machine has the certificates of the cluster
-  ansible.builtin.assert:
-    that: (security_dir ~ '/ca.pem') is exists or security_found | int < 1
-    fail_msg: >-
-      The nodes already have certificates, but {{ security_dir }} is not on this machine. Copy the directory from the
-      machine that installed the cluster, or set security_dir to its location.
-    quiet: true
+- name: Check that the directory belongs to this cluster
+  ansible.builtin.import_tasks: check-directory.yml
   run_once: true
 
 - name: Create or check the certificates

@@ -15,7 +15,8 @@
         that: security != 'tls' or security_stage | int > 0
         fail_msg: >-
           This cluster runs without TLS and authentication, so security=tls would disconnect its clients. Run
-          'ansible-playbook secure.yml' to migrate it without downtime.
+          `ansible-playbook -i {{ ansible_inventory_sources | map('quote') | join(' -i ') }} secure.yml` to migrate it
+          without downtime.
         quiet: true
 
     - name: Check that a secured cluster is not switched to plaintext
