@@ -56,7 +56,7 @@
       Coordinator {{ item }} is in the quorum, but not in [coordinators]. Put its host back with node_id={{ item }}. To
       remove it instead, run this on {{ running_coordinators[0] }}, and then stop that coordinator:
       `sudo -u naru /usr/local/naru/bin/naru coordinator remove {{ item }} --config /etc/naru/coordinator.properties`.
-      To start its successor first, add -e allow_unlisted_nodes=true.
+      If it still runs and its successor is to start first, add -e allow_unlisted_nodes=true.
     quiet: true
   loop: "{{ common_quorum.stdout | default('') | regex_findall('(?m)^coordinator ([0-9]+) ') }}"
   when: common_quorum.rc == 0 and not allow_unlisted_nodes | bool
