@@ -1,38 +1,10 @@
 import { type Clock, type Heap, heapShares, type ResidentMemory } from '@naru/runtime';
-import { largeBytes, marginShare, minimumBytes, type Pressure, refusedBytes, usageShare } from './allowance.ts';
+import { type Growth, type Neighbours, shortageOf, thisBroker, usageShare } from './admission.ts';
 import { CoordinatorRoom } from './coordinator-room.ts';
 import { levelAt, type MemoryAction, type MemoryLevel } from './levels.ts';
-import { type Client, type Owner, Owners } from './owners.ts';
-import { isMetadata, isTransient, type StateKind, stateKinds, sumOf } from './sizes.ts';
+import { type Client, Owners } from './owners.ts';
+import { isTransient, type StateKind, stateKinds, sumOf } from './sizes.ts';
 
-/** The state that a request would create. */
-export interface Growth {
-  /** The topic, group or transactional id. */
-  readonly resource: string;
-  /** A negative size is state of the client that the request frees. */
-  readonly bytes: Partial<Record<StateKind, number>>;
-  /** Only the replicas of this partition can come to hold the state. Without it, any broker can. */
-  readonly partition?: { readonly topic: string; readonly index: number };
-  /** Another broker had this state until it failed, so the state may use the reserve. */
-  readonly isTakenOver?: boolean;
-}
-
-export interface Neighbour extends Pressure {
-  readonly name: string;
-  mayHold(growth: Growth): boolean;
-}
-
-/** What the other nodes of the cluster mean for this budget. */
-export interface Neighbours {
-  /** The most state that this broker would take over if one other broker failed. */
-  readonly failoverBytes: number;
-  /** The other brokers that are filling. What clients create here may be replicated to them, or move to them. */
-  readonly brokers: readonly Neighbour[];
-  /** The name of a coordinator that has no room for more metadata. */
-  readonly fullCoordinator?: string | undefined;
-}
-
-const thisBroker = 'this broker';
 /** A failover may use this share above `tight`, so only the rest of its state needs a reserve. */
 const failoverShare = 0.1;
 /** The measured heap varies by less than this share, so a warning does not end and begin with each collection. */
@@ -131,13 +103,13 @@ export class MemoryBudget {
     return Math.max(0, this.neighbours.failoverBytes - failoverShare * this.limitBytes);
   }
 
-  get #freeBytes(): number {
+  get freeBytes(): number {
     return heapShares.full * this.limitBytes - this.#usedBytes;
   }
 
   /** What would remain free after a failover. */
   get roomBytes(): number {
-    return this.#freeBytes - this.neighbours.failoverBytes - this.#unbackedBytes;
+    return this.freeBytes - this.neighbours.failoverBytes - this.#unbackedBytes;
   }
 
   /** The use hovers around its limit while a client keeps asking, and an alert must not end with each dip. */
@@ -168,32 +140,17 @@ export class MemoryBudget {
     const { bytes } = growth;
     const sizeOf = (kind: StateKind): number => bytes[kind] ?? 0;
     const named = Object.keys(bytes) as StateKind[];
-    const addedBytes = sumOf(named, sizeOf);
     const changed = named.filter(
       (kind) => sizeOf(kind) !== 0 && !(isTransient(kind) && this.isMinor(kind, Math.max(0, sizeOf(kind)))),
     );
-    const reason = changed.length === 0 ? undefined : this.#charge(client, growth, changed, addedBytes);
-    if (reason === undefined) this.#usedBytes += addedBytes;
-    return reason;
-  }
-
-  #charge(client: Client, growth: Growth, changed: readonly StateKind[], addedBytes: number): string | undefined {
-    const { resource, bytes } = growth;
-    const sizeOf = (kind: StateKind): number => bytes[kind] ?? 0;
-    const owner = this.owners.find(client, this.#clock.monotonicMs(), resource);
-    const leaves = (share: number): boolean => this.#freeBytes - addedBytes >= share * this.limitBytes;
-    if (bytes.partitions && !leaves(usageShare)) return this.#refuse('partitions', thisBroker);
-    const metadata = changed.find((each) => isMetadata(each) && sizeOf(each) > 0);
-    if (metadata !== undefined && this.coordinators.fullest.share >= heapShares.full)
-      return this.#refuse(metadata, this.coordinators.fullest.name as string);
-    const bytesMin = minimumBytes(this.#freeBytes);
-    const kind = changed.find((each) => sizeOf(each) > 0 && (owner.held[each] ?? 0) + sizeOf(each) > bytesMin);
-    if (kind !== undefined && !(growth.isTakenOver && leaves(marginShare))) {
-      const node = this.#nodeWithoutRoom(owner, growth, addedBytes, isMetadata(kind));
-      if (node !== undefined) return this.#refuse(kind, node);
+    if (changed.length > 0) {
+      const owner = this.owners.find(client, this.#clock.monotonicMs(), growth.resource);
+      const shortage = shortageOf(this, owner, growth, changed);
+      if (shortage !== undefined) return this.#refuse(shortage.kind, shortage.node);
+      for (const kind of changed) this.owners.charge(owner, kind, sizeOf(kind));
+      this.coordinators.add(bytes);
     }
-    for (const kind of changed) this.owners.charge(owner, kind, sizeOf(kind));
-    this.coordinators.add(bytes);
+    this.#usedBytes += sumOf(named, sizeOf);
     return undefined;
   }
 
@@ -210,25 +167,6 @@ export class MemoryBudget {
     const node = broker === undefined ? this : this.neighbours.brokers.find(({ name }) => name === broker);
     if (node === undefined || node.roomBytes - bytes >= usageShare * node.limitBytes) return undefined;
     return this.#refuse('partitions', broker ?? thisBroker);
-  }
-
-  /** Names a node that would hold the state, and for which its owner is too large. */
-  #nodeWithoutRoom(owner: Owner, growth: Growth, addedBytes: number, addsMetadata: boolean): string | undefined {
-    const { limitBytes, owners, neighbours } = this;
-    // An application that has created its own topics must still be able to use them.
-    const heldBytes = addedBytes + (addsMetadata ? owner.metadataBytes : owner.bytes - owner.metadataBytes);
-    const refuses = (node: Pressure): boolean =>
-      heldBytes > largeBytes(node, addsMetadata) &&
-      owner.bytes + addedBytes >= refusedBytes(node.share, owners.largestBytes);
-    if (refuses({ share: this.share + addedBytes / limitBytes, limitBytes, roomBytes: this.roomBytes - addedBytes }))
-      return thisBroker;
-    const broker = neighbours.brokers.find((each) => refuses(each) && each.mayHold(growth));
-    if (broker !== undefined || !addsMetadata) return broker?.name;
-    const { name, share } = this.coordinators.fullest;
-    if (heldBytes >= refusedBytes(share, owners.largestMetadataBytes)) return name;
-    return heldBytes >= refusedBytes(heapShares.tight, owners.largestMetadataBytes)
-      ? neighbours.fullCoordinator
-      : undefined;
   }
 
   #refuse(kind: StateKind, node: string): string {

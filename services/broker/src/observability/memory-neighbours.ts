@@ -1,6 +1,7 @@
 import { peerMethods, type replication } from '@naru/rpc';
 import { type Clock, heapShares } from '@naru/runtime';
-import type { MemoryBudget, Neighbour, Neighbours } from '../memory/budget.ts';
+import type { Neighbour, Neighbours } from '../memory/admission.ts';
+import type { MemoryBudget } from '../memory/budget.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { PeerChannels } from '../replication/peer-channels.ts';
 import type { CoordinatorSurvey } from './conditions/coordinator-survey.ts';

@@ -1,5 +1,6 @@
 import type { Steps } from '@naru/runtime';
-import type { Growth, MemoryBudget } from '../../memory/budget.ts';
+import type { Growth } from '../../memory/admission.ts';
+import type { MemoryBudget } from '../../memory/budget.ts';
 import { type Client, unknownClient } from '../../memory/owners.ts';
 import { bytesOf, itemBytes, sumOf } from '../../memory/sizes.ts';
 import { ClassicGroup } from '../classic/classic-group.ts';
