@@ -75,6 +75,8 @@ export class NodeProcess {
     let failureCode: string | undefined;
     createInterface({ input: child.stderr as NodeJS.ReadableStream }).on('line', (line) => {
       if (line.trim() !== '') lastLine = line.trim();
+      // Node follows this line with a native stack trace, and aborts.
+      if (line.startsWith('FATAL ERROR: ')) failure ??= fatalErrorOf(line);
     });
     this.#ended = new Promise((resolve) => {
       child.once('close', (code, signal) => {
@@ -131,6 +133,11 @@ export class NodeProcess {
     await this.#ended;
     clearTimeout(killer);
   }
+}
+
+function fatalErrorOf(line: string): string {
+  if (!line.includes('heap out of memory')) return line;
+  return 'JavaScript heap out of memory; start the cluster with a larger heap, as in NODE_OPTIONS=--max-old-space-size=8192';
 }
 
 function describeEnd(code: number | null, signal: NodeJS.Signals | null, lastLine: string): string {
