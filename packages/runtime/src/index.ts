@@ -18,6 +18,7 @@ export * from './lazy-collections.ts';
 export * from './network.ts';
 export * from './object-store/location.ts';
 export * from './object-store/object-store.ts';
+export * from './packed-map.ts';
 export * from './random.ts';
 export * from './resident-memory.ts';
 export * from './runtime.ts';

@@ -2,7 +2,7 @@ import { peerMethods } from '@naru/rpc';
 import type { BackupState } from '../metadata/backup-state.ts';
 import type { BackupContext } from './backup-context.ts';
 import { isPointLost, parsePointName, pointsFolder } from './core/keys.ts';
-import { asLoss, type Loss } from './core/point-partitions.ts';
+import { asLoss, type Loss, newPartitions } from './core/point-partitions.ts';
 import { recordLostPoint } from './core/transitions.ts';
 import { askEach } from './cut.ts';
 import type { Parent } from './rebuilt-point.ts';
@@ -16,7 +16,7 @@ export async function committedPoint(
 ): Promise<Parent & { readonly isLost: boolean }> {
   const { storeOf, points, publisher } = context;
   const [store, header] = [storeOf(state), parsePointName(state.point ?? '')];
-  const loaded = header === undefined ? new Map() : await points.load(store, header.name).catch(asLoss);
+  const loaded = header === undefined ? newPartitions() : await points.load(store, header.name).catch(asLoss);
   if (!(loaded instanceof Error)) return { header, partitions: loaded, isLost: false };
   await onLoss(loaded);
   return { ...(await points.rebuild({ store, state, image: publisher.image })), isLost: true };

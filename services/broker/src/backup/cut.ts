@@ -134,7 +134,9 @@ function* matchReports(
         reported !== undefined && reported.leaderEpoch === leaderEpoch && isCredible(reported, placement);
       // The metadata of the leader may not have shown yet that the partition has remote records.
       const start = logStartOf(placement.state);
-      const range = isCurrent ? { ...reported, startOffset: visibleStart(start, reported.startOffset) } : undefined;
+      const range = isCurrent
+        ? { ...reported, topicId: topic.id, startOffset: visibleStart(start, reported.startOffset) }
+        : undefined;
       partitions.push({ ...id, placement, isExcluded: excluded, range });
       if (partitions.length % partitionsPerStep === 0) yield;
       if (excluded) continue;

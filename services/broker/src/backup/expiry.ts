@@ -95,7 +95,9 @@ export class Expiry {
         (await this.#load([point, ...neighbours, ...held]).catch((error) => void asLoss(error))) ?? [];
       // The point goes first, so that every listed point can be restored.
       await this.#deletePoints([point]);
-      await forEachConcurrently(own?.values() ?? [], (saved) => this.#discardOwn(saved, others).catch(unlessUnusable));
+      await forEachConcurrently(own?.keys() ?? [], (key) =>
+        this.#discardOwn(own?.get(key), others).catch(unlessUnusable),
+      );
     }
     await this.#flush();
     if (horizon !== undefined) await this.#sweepOn(horizon.round, kept, state);
@@ -159,8 +161,8 @@ export class Expiry {
   }
 
   /** Discards what only this version of a partition names. The pages that it shares with others are not read. */
-  async #discardOwn(saved: SavedPartition, others: readonly Partitions[]): Promise<void> {
-    if (saved.manifest === undefined) return;
+  async #discardOwn(saved: SavedPartition | undefined, others: readonly Partitions[]): Promise<void> {
+    if (saved?.manifest === undefined) return;
     const named = this.#namedBy(others, partitionKey(saved));
     const documents = [objectKey(saved, saved.manifest, 'manifest')];
     if (await named.has(documents[0] as string, () => false)) return;

@@ -1,10 +1,11 @@
+import { PackedMap } from '@naru/runtime';
 import type { BackupStore } from './core/backup-store.ts';
 import { partitionsFolder } from './core/keys.ts';
 
 /** A listing may have the keys of this many steps. A longer one would delay the discovery of a loss too much. */
 const listedStepsMax = 12;
 const keysPerStepMin = 64;
-/** Bounds the memory to a few megabytes. */
+/** Bounds the memory to about two megabytes. */
 const keysMax = 10_000;
 /** After a listing that was too long. */
 const retrySteps = 256;
@@ -15,7 +16,7 @@ const retrySteps = 256;
  */
 export class IdleListing {
   readonly #keysPerStep: number;
-  #versions: ReadonlyMap<string, string> | undefined;
+  #versions: PackedMap<string> | undefined;
   /** A pass counts only if it follows a listing, and no damage was found since that listing. */
   #progress: 'none' | 'listed' | 'passing' | 'passed' = 'none';
   /** The first step cannot know yet that the backup is idle. */
@@ -37,7 +38,9 @@ export class IdleListing {
       [this.#versions, this.#progress, this.#restSteps] = [undefined, 'none', retrySteps];
       return;
     }
-    const changed = [...(this.#versions ?? [])].flatMap(([key, old]) => (versions.get(key) === old ? [] : key));
+    const changed: string[] = [];
+    for (const key of this.#versions?.keys() ?? [])
+      if (versions.get(key) !== this.#versions?.get(key)) changed.push(key);
     // If the step fails before it has recorded its findings, a pass finds them again.
     if (this.#progress === 'none' || changed.length > 0) this.#progress = 'listed';
     await examine(changed);
@@ -51,8 +54,8 @@ export class IdleListing {
     if (isLast && this.#progress === 'passing') this.#progress = 'passed';
   }
 
-  async #list(store: BackupStore): Promise<Map<string, string> | undefined> {
-    const versions = new Map<string, string>();
+  async #list(store: BackupStore): Promise<PackedMap<string> | undefined> {
+    const versions = new PackedMap<string>({ pack: String, unpack: String });
     for await (const { key, size, isArchived, version } of store.listSizes(partitionsFolder, '')) {
       versions.set(key, [size, isArchived, version].join());
       if (versions.size > Math.min(keysMax, listedStepsMax * this.#keysPerStep)) return undefined;

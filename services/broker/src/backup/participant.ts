@@ -89,6 +89,8 @@ export class Participant {
     if (round.kept === undefined) this.#expect(round.pace, request.kept);
     round.pace.spreadMs = request.spreadMs ?? 0;
     if (!request.keepsAll) round.kept = new Map(request.kept.map((each) => [partitionKey(each), each.fromOffset]));
+    // The cut is final, and its report would otherwise stay until the next round.
+    if (!request.keepsAll && round.cut) round.cut = { ...round.cut, partitions: [] };
     round.renewedMs = runtime.clock.monotonicMs();
     return { steps: round.steps, isAwaited: round.delay.isAwaited() || round.pace.isDiskFilling };
   }

@@ -17,7 +17,7 @@ import {
 } from './core/keys.ts';
 import { type PartitionId, partitionKey, savedBytesOf } from './core/manifest.ts';
 import type { SavedPartition } from './core/point.ts';
-import { asLoss, loadPartitions, type Partitions } from './core/point-partitions.ts';
+import { asLoss, loadPartitions, newPartitions, type Partitions } from './core/point-partitions.ts';
 
 /** No object has this hash, so the manifest counts as lost, and is rebuilt from the data objects. */
 const unknownHash = '0'.repeat(32);
@@ -56,7 +56,7 @@ export async function rebuildPoint(evidence: Evidence): Promise<Parent> {
   const earlier = (await store.listPoints()).filter((point) => point.round < round).reverse();
   const own = earlier.filter(({ hash }) => state.written.includes(hash));
   const basis = await firstReadable(store, [...earlier.filter(({ hash }) => hash === parentHash), ...own]);
-  const partitions = new Map(basis.partitions);
+  const partitions = newPartitions(basis.partitions);
   const tiered = [...image.topics.values()]
     .filter(dependsOnStore)
     .flatMap((topic) => topic.partitions.map((_, partition) => ({ topic: topic.name, topicId: topic.id, partition })));
@@ -71,12 +71,12 @@ export async function rebuildPoint(evidence: Evidence): Promise<Parent> {
 /** Looks again for the unknown manifests of a partial point, because an operator may have put objects back. */
 export async function withReturned(evidence: Evidence, partitions: Partitions): Promise<Partitions> {
   const { store, state } = evidence;
-  const unknown = [...partitions.values()].filter(({ manifest }) => isUnknown(manifest));
+  const unknown = partitions.filter(({ manifest }) => isUnknown(manifest));
   const last = unknown[0]?.manifest?.round;
   if (last === undefined) return partitions;
   const listed = await store.listPoints(last - 1);
   const own = listed.filter(({ round, name }) => round === last && !state.held?.includes(name));
-  const [returned, result] = [(await firstReadable(store, own)).partitions, new Map(partitions)];
+  const [returned, result] = [(await firstReadable(store, own)).partitions, newPartitions(partitions)];
   await forEachConcurrently(unknown, async (saved) => {
     const [key, rounds] = [partitionKey(saved), { after: 0, last: saved.manifest?.round ?? last }];
     const exact = rounds.last === last ? returned.get(key) : undefined;
@@ -90,7 +90,7 @@ async function firstReadable(store: BackupStore, points: readonly ListedPoint[])
     const loaded = await loadPartitions(store, header.name).catch(asLoss);
     if (!(loaded instanceof Error)) return { header, partitions: loaded.partitions };
   }
-  return { header: undefined, partitions: new Map() };
+  return { header: undefined, partitions: newPartitions() };
 }
 
 /** B1: the result has every retained record that may have left the disks. */

@@ -5,8 +5,8 @@ import { type ListedPoint, pointName, pointsFolder } from './core/keys.ts';
 import { foreignPointOf } from './core/lineage.ts';
 import { type PartitionId, partitionKey } from './core/manifest.ts';
 import { mayWrite } from './core/ownership.ts';
-import type { Point, SavedPartition } from './core/point.ts';
-import { asLoss } from './core/point-partitions.ts';
+import type { NewPoint } from './core/point.ts';
+import { asLoss, type Partitions } from './core/point-partitions.ts';
 import { announcePoint, completeRound, failRound, suspend, type Transition } from './core/transitions.ts';
 import { type Cut, takeCut } from './cut.ts';
 import { confirmElsewhere } from './probe.ts';
@@ -60,13 +60,10 @@ export class Round {
 
   async #saveCut(cut: Cut, parent: Parent, points: readonly ListedPoint[]): Promise<Change> {
     const state = this.#state;
-    const { partitions, problem } = await new Transfers(this.#context, state, cut, parent.partitions).run();
-    const tried = new Set(cut.partitions.filter(({ range }) => range !== undefined).map(partitionKey));
-    this.unsaved = partitions.filter(
-      (saved) => saved.isBehind && saved.manifest?.round !== state.round && tried.has(partitionKey(saved)),
-    );
+    const { partitions, unsaved, problem } = await new Transfers(this.#context, state, cut).run(parent.partitions);
+    this.unsaved = unsaved;
     const replaces = problem !== undefined && this.#mayReplace(parent, partitions);
-    const point: Point = {
+    const point: NewPoint = {
       round: state.round,
       timeMs: cut.timeMs,
       kind: problem === undefined ? this.#kind : 'partial',
@@ -80,21 +77,19 @@ export class Round {
     const key = pointsFolder + name;
     await this.#context.storeOf(state).put(key, body);
     // The last host commits alone only for the sake of records that would otherwise stay unsaved.
-    if (!cut.isAlone || partitions.every(({ witnessedEnd }) => witnessedEnd === undefined))
+    if (!cut.isAlone || !partitions.some(({ witnessedEnd }) => witnessedEnd !== undefined))
       await confirmElsewhere(this.#context, state, cut, { writerId: this.#context.brokerId, key, hash });
     if (problem !== undefined) return this.#failure(problem, name);
     return (current) => completeRound(current, name, this.#begunMs);
   }
 
   /** A partial point takes the place of the previous one if they have the same records, or if enough have piled up. */
-  #mayReplace(parent: Parent, partitions: readonly SavedPartition[]): boolean {
+  #mayReplace(parent: Parent, partitions: Partitions): boolean {
     if (parent.header?.kind !== 'partial') return false;
-    const recordsOf = (all: readonly SavedPartition[]): string =>
-      all.flatMap(({ manifest }) => manifest?.hash ?? []).join();
-    return (
-      this.#state.failures >= this.#state.retainedPoints ||
-      recordsOf([...parent.partitions.values()]) === recordsOf(partitions)
-    );
+    const adds = (one: Partitions, other: Partitions): boolean =>
+      one.some((saved) => saved.manifest?.hash !== other.get(partitionKey(saved))?.manifest?.hash);
+    const { failures, retainedPoints } = this.#state;
+    return failures >= retainedPoints || !(adds(partitions, parent.partitions) || adds(parent.partitions, partitions));
   }
 
   /** Also writes a lost marker again. If the points of a rival are lost too, only the marker shows its takeover. */

@@ -11,7 +11,7 @@ import { objectKey } from './core/keys.ts';
 import { partitionKey } from './core/manifest.ts';
 import { type Pair, pairsOf } from './core/pairs.ts';
 import type { SavedPartition } from './core/point.ts';
-import type { Partitions } from './core/point-partitions.ts';
+import { newPartitions, type Partitions } from './core/point-partitions.ts';
 import { askEach, type Cut, type CutPartition } from './cut.ts';
 import { spreadMsOf } from './pace.ts';
 import { stalledOffset } from './participant.ts';
@@ -39,14 +39,14 @@ export class Transfers {
   readonly #cut: Cut;
   readonly #lateMs: number;
   /** By `partitionKey`. An entry is that of the parent until its partition is saved. */
-  readonly #saved = new Map<string, SavedPartition>();
-  readonly #inherited: readonly SavedPartition[];
+  readonly #saved = newPartitions();
+  readonly #unsaved: CutPartition[] = [];
   readonly #pending = new Map<CutPartition, backupRound.PartitionCut>();
   readonly #outages = new Map<number, number>();
   #jobs = 0;
   #problem: string | undefined;
 
-  constructor(context: BackupContext, state: BackupState, cut: Cut, parent: Partitions) {
+  constructor(context: BackupContext, state: BackupState, cut: Cut) {
     this.#context = context;
     this.#state = state;
     this.#cut = cut;
@@ -54,27 +54,28 @@ export class Transfers {
     const budgetMs =
       Math.max(state.intervalMs, roundMsMin) + overrunMax * spreadMsOf(state, cut.timeMs, context.spreadMsMax());
     this.#lateMs = context.runtime.clock.monotonicMs() + budgetMs;
-    // The absence of a topic is no evidence of its deletion.
-    this.#inherited = [...parent.values()].filter(({ topicId }) => !cut.image.deletedTopicIds.has(topicId));
     this.#problem = cut.flaw;
   }
 
-  /** Returns the partitions of the point, and why it is partial if it is. */
-  async run(): Promise<{ readonly partitions: SavedPartition[]; readonly problem: string | undefined }> {
-    await longWorkOf(this.#context.runtime).run(this.#planAll());
-    const saving = forEachConcurrently(this.#pending, async ([partition, range]) => {
-      const cause = await this.#save(partition, range);
+  /** Returns the partitions of the point, those whose uploads have failed, and why the point is partial if it is. */
+  async run(
+    parent: Partitions,
+  ): Promise<{ partitions: Partitions; unsaved: CutPartition[]; problem: string | undefined }> {
+    await longWorkOf(this.#context.runtime).run(this.#planAll(parent));
+    const saving = forEachConcurrently(this.#pending.keys(), async (partition) => {
+      const cause = await this.#save(partition, partition.range as backupRound.PartitionCut);
       if (cause !== undefined) this.#problem ??= partitionProblem(partition, cause);
       this.#pending.delete(partition);
     });
     await this.#keepRecordsDuring(Promise.all([saving, this.#cut.tree.completed]).then(() => true));
-    return { partitions: [...this.#saved.values()], problem: this.#problem };
+    return { partitions: this.#saved, unsaved: this.#unsaved, problem: this.#problem };
   }
 
-  *#planAll(): Steps {
+  *#planAll(parent: Partitions): Steps {
     let count = 0;
-    for (const saved of this.#inherited) {
-      this.#saved.set(partitionKey(saved), saved);
+    for (const saved of parent.values()) {
+      // The absence of a topic is no evidence of its deletion.
+      if (!this.#cut.image.deletedTopicIds.has(saved.topicId)) this.#saved.set(partitionKey(saved), saved);
       if (++count % partitionsPerStep === 0) yield;
     }
     for (const partition of this.#cut.partitions) {
@@ -119,6 +120,7 @@ export class Transfers {
     // A lagging replica may have repeated only a part of the records that had no witness.
     if (before.witnessedEnd !== undefined && saved.isBehind && saved.endOffset < before.endOffset) saved = before;
     this.#saved.set(key, saved);
+    if (saved.isBehind && saved.manifest?.round !== this.#state.round) this.#unsaved.push(partition);
     return saved.isBehind ? cause : undefined;
   }
 

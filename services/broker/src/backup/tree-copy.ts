@@ -4,7 +4,7 @@ import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { BackupContext } from './backup-context.ts';
 import { longStepBytes } from './core/backup-store.ts';
 import { hashOfChunks } from './core/document.ts';
-import { encodeZnodes, type Point, piecesOf } from './core/point.ts';
+import { encodeZnodes, type NewPoint, piecesOf } from './core/point.ts';
 import type { Spool } from './spool.ts';
 
 /** The persistent znodes at one zxid, on their way from the coordinators into a point. The caller must close it. */
@@ -28,7 +28,7 @@ export class TreeCopy {
   }
 
   /** The stored form of a point with this tree. */
-  async encode(point: Point): Promise<{ readonly body: ObjectBody; readonly hash: string }> {
+  async encode(point: NewPoint): Promise<{ readonly body: ObjectBody; readonly hash: string }> {
     await this.completed;
     let length = 0;
     const hash = await hashOfChunks(this.#chunksOf(point), (chunk) => {
@@ -61,7 +61,7 @@ export class TreeCopy {
     await znode.scanTree(onPart, this.#closing.signal);
   }
 
-  async *#chunksOf(point: Point): AsyncGenerator<Uint8Array> {
+  async *#chunksOf(point: NewPoint): AsyncGenerator<Uint8Array> {
     for (const piece of piecesOf(point)) {
       yield* piece === 'tree' ? this.#spool.read() : [piece];
       if (piece.length >= longStepBytes) await longWorkOf(this.#context.runtime).next();

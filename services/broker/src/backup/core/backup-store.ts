@@ -33,7 +33,7 @@ import {
   totalsOf,
 } from './manifest.ts';
 import { decodeSlice, outlineOf } from './outline.ts';
-import { type Point, PointDecoder, type SavedZnode } from './point.ts';
+import { type Point, PointDecoder } from './point.ts';
 
 const searchedFoldersMax = 100;
 /** Work on this many bytes gets a turn of the event loop to itself. */
@@ -96,12 +96,12 @@ export class BackupStore {
     return points.sort((a, b) => a.round - b.round || a.timeMs - b.timeMs);
   }
 
-  /** What `onZnode` receives is verified only when the call has succeeded. */
-  async loadPoint(name: string, onZnode?: (node: SavedZnode) => void): Promise<Point> {
+  /** What the visitors receive is verified only when the call has succeeded. */
+  async loadPoint(name: string, ...visitors: ConstructorParameters<typeof PointDecoder>): Promise<Point> {
     const key = this.#keyOf(pointsFolder + name);
     const listed = parsePointName(name);
     if (listed === undefined) throw new BackupObjectError('missing', key, 'this is not the name of a point');
-    const decoder = new PointDecoder(onZnode);
+    const decoder = new PointDecoder(...visitors);
     await this.verifyDocument(pointsFolder + name, listed.hash, (chunk) => decoder.push(chunk));
     return decoder.end(key);
   }

@@ -1,4 +1,4 @@
-import { isObjectStoreError } from '@naru/runtime';
+import { isObjectStoreError, PackedMap, type Packing } from '@naru/runtime';
 import type { BackupStore } from './backup-store.ts';
 import { BackupObjectError } from './document.ts';
 import { parsePointName, pointsFolder } from './keys.ts';
@@ -6,7 +6,30 @@ import { partitionKey } from './manifest.ts';
 import { type SavedPartition, sealBytesMax, sealedDigestOf } from './point.ts';
 
 /** By `partitionKey`. */
-export type Partitions = ReadonlyMap<string, SavedPartition>;
+export type Partitions = Omit<PackedMap<SavedPartition>, 'set'>;
+
+const packing: Packing<SavedPartition> = {
+  pack: ({ topic, startOffset, endOffset, lastEpoch, sizeBytes, manifest, isBehind, witnessedEnd = -1 }) => {
+    const { round = 0, hash = '' } = manifest ?? {};
+    return JSON.stringify([topic, startOffset, endOffset, lastEpoch, sizeBytes, round, hash, +isBehind, witnessedEnd]);
+  },
+  unpack: (text, key) => {
+    const [topic, startOffset, endOffset, lastEpoch, sizeBytes, round, hash, behind, witnessed] = JSON.parse(text);
+    const isBehind = behind === 1;
+    const topicId = key.slice(0, key.lastIndexOf('-'));
+    const partition = Number(key.slice(topicId.length + 1));
+    const manifest = hash === '' ? undefined : { round, hash };
+    const saved = { topic, topicId, partition, startOffset, endOffset, lastEpoch, sizeBytes, manifest, isBehind };
+    return witnessed < 0 ? saved : { witnessedEnd: witnessed, ...saved };
+  },
+};
+
+/** A runner holds the partitions of several points at once, which a full heap has no room for. */
+export function newPartitions(copied?: Partitions): PackedMap<SavedPartition> {
+  const partitions = new PackedMap(packing);
+  for (const saved of copied?.values() ?? []) partitions.set(partitionKey(saved), saved);
+  return partitions;
+}
 
 export interface PointPartitions {
   /** Equal for points that are known to have the same partitions. */
@@ -26,8 +49,9 @@ export async function loadPartitions(
   const digest = (header && sealedDigestOf(header, end)) ?? `${name} ${size}`;
   const same = known.find((each) => each.digest === digest);
   if (same !== undefined) return same;
-  const { partitions } = await store.loadPoint(name);
-  return { digest, partitions: new Map(partitions.map((saved) => [partitionKey(saved), saved])) };
+  const partitions = newPartitions();
+  await store.loadPoint(name, undefined, (saved) => partitions.set(partitionKey(saved), saved));
+  return { digest, partitions };
 }
 
 export type Loss = Error & { readonly code: string };

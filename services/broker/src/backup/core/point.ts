@@ -22,6 +22,8 @@ export interface Point extends PointHeader {
   readonly partitions: readonly SavedPartition[];
 }
 
+export type NewPoint = Omit<Point, 'partitions'> & { readonly partitions: { values(): Iterable<SavedPartition> } };
+
 export interface WholePoint extends Point {
   /** The persistent znodes, parents first. They were read just after the cut. */
   readonly tree: readonly SavedZnode[];
@@ -57,13 +59,12 @@ export function encodePoint(point: WholePoint): Uint8Array {
 }
 
 /** The stored form of a point. `tree` stands for the results of `encodeZnodes`. */
-export function* piecesOf(point: Point): Generator<Uint8Array | 'tree'> {
+export function* piecesOf(point: NewPoint): Generator<Uint8Array | 'tree'> {
   const { round, timeMs, kind, parentHash, clusterId, partitions } = point;
   const header = { round, time: timeMs, kind, parent: parentHash, cluster_id: clusterId, partitions: [] };
   yield encodeDocument(header).subarray(0, -']}'.length);
   const partitionsHash = createHash('sha256');
-  for (let from = 0; from < partitions.length; from += partitionsPerPiece) {
-    const piece = encodeItems(partitions.slice(from, from + partitionsPerPiece).map(storedPartition), from === 0);
+  for (const piece of encodePartitions(partitions.values())) {
     partitionsHash.update(piece);
     yield piece;
   }
@@ -72,6 +73,14 @@ export function* piecesOf(point: Point): Generator<Uint8Array | 'tree'> {
   // The seal spares a reader that already has the same partitions the download of the point.
   const digest = partitionsHash.digest('hex').slice(0, 32);
   yield Buffer.from(`],"seal":"${round}-${timeMs}-${digest}"}`);
+}
+
+function* encodePartitions(partitions: Iterable<SavedPartition>): Generator<Uint8Array> {
+  const items: object[] = [];
+  let count = 0;
+  for (const saved of partitions)
+    if (items.push(storedPartition(saved)) === partitionsPerPiece) yield encodeItems(items.splice(0), count++ === 0);
+  if (items.length > 0) yield encodeItems(items, count === 0);
 }
 
 export const sealBytesMax = 80;
@@ -114,18 +123,19 @@ export function decodePoint(key: string, bytes: Uint8Array): WholePoint {
   return { ...decoder.end(key), tree };
 }
 
-/** Decodes a point from its chunks, and keeps only the partitions. */
+/** Decodes a point from its chunks, and keeps only the partitions, unless `onPartition` takes them. */
 export class PointDecoder {
   readonly #partitions: SavedPartition[] = [];
   readonly #splitter: ListSplitter;
   /** It waits for the end, because a wrong hash or a later format would be the real cause. */
   #error: unknown;
 
-  constructor(onZnode?: (node: SavedZnode) => void) {
+  constructor(onZnode?: (node: SavedZnode) => void, onPartition?: (saved: SavedPartition) => void) {
+    const keep = onPartition ?? ((saved) => this.#partitions.push(saved));
     this.#splitter = new ListSplitter((list, item) => {
       if (this.#error !== undefined) return;
       try {
-        if (list === 'partitions') this.#partitions.push(decodePartition(ZnodeFields.parse(list, item)));
+        if (list === 'partitions') keep(decodePartition(ZnodeFields.parse(list, item)));
         else if (list === 'tree') onZnode?.(decodeZnode(ZnodeFields.parse(list, item)));
       } catch (error) {
         this.#error = error;
