@@ -1,5 +1,12 @@
 const mebibyte = 1_048_576;
 
+/** The other end of a connection whose data waits in the kernel. */
+export interface StalledPeer {
+  readonly localPort: number;
+  readonly host: string;
+  readonly port: number;
+}
+
 /** All memory of a process, as the kernel counts it. */
 export interface ResidentMemory {
   /** The limit of the container or host, at which the kernel ends the process. */
@@ -12,6 +19,8 @@ export interface ResidentMemory {
   count(bytes: number): void;
   /** Returns whether the process has room to fill a buffer of this size. Collects the garbage if that could help. */
   makeRoom(bytes: number, isAllocated: boolean): boolean;
+  /** The peers that have read nothing for this long. Empty unless socket buffers help to fill the container. */
+  stalledPeers(stalledMs: number): Promise<readonly StalledPeer[]>;
   /** Runs a full garbage collection. */
   collect(): void;
   describe(): string;

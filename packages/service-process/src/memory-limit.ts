@@ -26,3 +26,13 @@ export function memoryLimit(read = readSystemFile, hostBytes = totalmem()): numb
   });
   return Math.min(hostBytes, ...limits.map(Number).filter((bytes) => bytes > 0));
 }
+
+/** Returns a meter for the socket buffers that count against a container's limit, which they do only in version 2. */
+export function socketMeter(read = readSystemFile, hostBytes = totalmem()): () => number {
+  const own = /^0::(.*)$/m.exec(read('/proc/self/cgroup'))?.[1] ?? '';
+  const counter = /^sock (\d+)/m;
+  const path = [own, ''].map((group) => `/sys/fs/cgroup${group}/memory.stat`).find((each) => counter.test(read(each)));
+  // A group without a limit may be a whole login session.
+  if (path === undefined || memoryLimit(read, hostBytes) === hostBytes) return () => 0;
+  return () => Number(counter.exec(read(path))?.[1] ?? 0);
+}

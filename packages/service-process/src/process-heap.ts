@@ -1,8 +1,8 @@
 import process from 'node:process';
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { type Clock, type Heap, heapShares } from '@naru/runtime';
-import { collectGarbage } from '@naru/runtime/node';
-import { memoryLimit, readSystemFile } from './memory-limit.ts';
+import { collectGarbage, stalledPeers } from '@naru/runtime/node';
+import { memoryLimit, readSystemFile, socketMeter } from './memory-limit.ts';
 import { type MemoryUse, ProcessResident } from './process-resident.ts';
 
 const mebibyte = 1_048_576;
@@ -22,7 +22,9 @@ export class ProcessHeap implements Heap {
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.resident = new ProcessResident(memoryLimit(), { measure, collect: () => this.#collect() }, clock);
+    const socketBytes = socketMeter();
+    const source = { measure: () => measure(socketBytes()), collect: () => this.#collect(), stalledPeers };
+    this.resident = new ProcessResident(memoryLimit(), source, clock);
   }
 
   onCollected(callback: () => void): void {
@@ -58,11 +60,11 @@ function oldGenerationBytes(): number {
 }
 
 /** Uses V8's own count on other systems than Linux, and while the process has no free file descriptor. */
-function measure(): MemoryUse {
+function measure(socketBytes: number): MemoryUse {
   const { external_memory: bufferBytes, total_physical_size: pagesBytes } = getHeapStatistics();
   const kibibytes = /^RssAnon:\s+(\d+)/m.exec(readSystemFile('/proc/self/status'))?.[1];
   const anonymousBytes = kibibytes === undefined ? pagesBytes + bufferBytes : 1_024 * Number(kibibytes);
-  return { anonymousBytes, heapBytes: oldGenerationBytes(), bufferBytes };
+  return { anonymousBytes, heapBytes: oldGenerationBytes(), bufferBytes, socketBytes };
 }
 
 /** V8 reports only the sum of both generations. The young one has three semi-spaces, by default of at most 64 MiB. */

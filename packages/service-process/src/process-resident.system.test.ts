@@ -1,21 +1,23 @@
 import { expect, test } from 'vitest';
-import { memoryLimit } from './memory-limit.ts';
+import { memoryLimit, socketMeter } from './memory-limit.ts';
 import { ProcessResident } from './process-resident.ts';
 
 const mebibyte = 1_048_576;
 
 /** A process whose allocator never returns memory. Sizes are in MiB. */
 function start(limit: number) {
-  const state = { heap: 30, buffers: 0, garbage: 0, peak: 0, collections: 0, nowMs: 0, pauseMs: 0 };
+  const state = { heap: 30, buffers: 0, sockets: 0, garbage: 0, peak: 0, collections: 0, nowMs: 0, pauseMs: 0 };
   const measure = () => {
     state.peak = Math.max(state.peak, 50 + state.heap + state.buffers + state.garbage);
     const bufferBytes = (state.buffers + state.garbage) * mebibyte;
-    return { anonymousBytes: state.peak * mebibyte, heapBytes: state.heap * mebibyte, bufferBytes };
+    const socketBytes = state.sockets * mebibyte;
+    return { anonymousBytes: state.peak * mebibyte, heapBytes: state.heap * mebibyte, bufferBytes, socketBytes };
   };
   const collect = (): void => {
     Object.assign(state, { garbage: 0, collections: state.collections + 1, nowMs: state.nowMs + state.pauseMs });
   };
-  const resident = new ProcessResident(limit * mebibyte, { measure, collect }, { monotonicMs: () => state.nowMs });
+  const source = { measure, collect, stalledPeers: async () => [{ localPort: 1, host: 'stalled', port: 2 }] };
+  const resident = new ProcessResident(limit * mebibyte, source, { monotonicMs: () => state.nowMs });
   return { state, resident };
 }
 
@@ -40,6 +42,29 @@ test('a lack of room ends with its cause, although the memory stays resident', (
   expect(resident.neededBytes).toBeLessThan(128 * mebibyte);
 });
 
+test('socket buffers count for as long as they exist', () => {
+  const { state, resident } = start(1_024);
+  const withSockets = (sockets: number) => {
+    state.sockets = sockets;
+    resident.check();
+    return [resident.neededBytes / mebibyte, resident.isShort, resident.makeRoom(50 * mebibyte, false)];
+  };
+  expect(withSockets(800)).toEqual([880, true, false]);
+  expect(resident.describe()).toContain('sockets 800 MiB');
+  expect(withSockets(0)).toEqual([80, false, true]);
+});
+
+test.each([
+  [30, 237, 0],
+  [800, 5, 0],
+  [500, 237, 1],
+])('with a heap of %i MiB and sockets of %i MiB, %i peers are named', async (heap, sockets, count) => {
+  const { state, resident } = start(1_024);
+  Object.assign(state, { heap, sockets });
+  resident.collect();
+  expect(await resident.stalledPeers(0)).toHaveLength(count);
+});
+
 test('collections that do not help take at most a quarter of the time', () => {
   const { state, resident } = start(1_024);
   Object.assign(state, { heap: 900, pauseMs: 100 });
@@ -55,7 +80,21 @@ test.each<[string, string, Record<string, string>, number]>([
   ['a limit above the host', '0::/\n', { 'memory.max': '9000\n' }, 8_000],
   ['version 1', '4:memory:/docker/a\n0::/\n', { 'memory/memory.stat': 'hierarchical_memory_limit 3000\n' }, 3_000],
 ])('the limit with %s', (_, groups, files, expected) => {
-  const read = (path: string) =>
-    path === '/proc/self/cgroup' ? groups : (files[path.replace('/sys/fs/cgroup/', '')] ?? '');
-  expect(memoryLimit(read, 8_000)).toBe(expected);
+  expect(memoryLimit(reader(groups, files), 8_000)).toBe(expected);
 });
+
+const stat = (bytes: number): string => `anon 1\nsock ${bytes}\nsock_throttled 2\n`;
+
+test.each<[string, string, Record<string, string>, number]>([
+  ['a container', '0::/\n', { 'memory.max': '1000\n', 'memory.stat': stat(70) }, 70],
+  ["the host's path", '0::/a\n', { 'memory.max': '1000\n', 'memory.stat': stat(70) }, 70],
+  ['a unit', '0::/a\n', { 'a/memory.max': '1000\n', 'a/memory.stat': stat(70), 'memory.stat': stat(900) }, 70],
+  ['no limit', '0::/a\n', { 'a/memory.max': 'max\n', 'a/memory.stat': stat(70) }, 0],
+  ['version 1', '4:memory:/\n0::/\n', { 'memory/memory.stat': 'hierarchical_memory_limit 3000\n' }, 0],
+])('the socket buffers with %s', (_, groups, files, expected) => {
+  expect(socketMeter(reader(groups, files), 8_000)()).toBe(expected);
+});
+
+function reader(groups: string, files: Record<string, string>): (path: string) => string {
+  return (path) => (path === '/proc/self/cgroup' ? groups : (files[path.replace(/^\/sys\/fs\/cgroup\/+/, '')] ?? ''));
+}

@@ -1,4 +1,4 @@
-import { type Clock, heapShares, type ResidentMemory } from '@naru/runtime';
+import { type Clock, heapShares, type ResidentMemory, type StalledPeer } from '@naru/runtime';
 
 const mebibyte = 1_048_576;
 /** Garbage and requests may fill this share. The rest is left to the kernel, and to tools in the same container. */
@@ -7,6 +7,8 @@ const ceilingShare = 0.85;
 const overhead = { bytes: 64 * mebibyte, heapFactor: 1.25 };
 /** The interval of the checks assumes that the memory grows no faster. */
 const growthBytesPerMs = mebibyte;
+/** Socket buffers below this share of the limit are not worth a connection. */
+const minorSocketShare = 0.01;
 
 export interface MemoryUse {
   /** Resident memory without the pages of files, which the kernel can drop. */
@@ -14,11 +16,14 @@ export interface MemoryUse {
   /** The old generation, including its garbage. */
   readonly heapBytes: number;
   readonly bufferBytes: number;
+  /** In the kernel, and so not a part of `anonymousBytes`. */
+  readonly socketBytes: number;
 }
 
 export interface MemorySource {
   measure(): MemoryUse;
   collect(): void;
+  stalledPeers(stalledMs: number): Promise<readonly StalledPeer[]>;
 }
 
 /** Keeps the garbage of a process within the memory that is left, of which V8 knows nothing. */
@@ -46,24 +51,28 @@ export class ProcessResident implements ResidentMemory {
   }
 
   get isShort(): boolean {
-    return this.#use.anonymousBytes >= heapShares.spare * this.limitBytes;
+    return this.#chargedBytes >= heapShares.spare * this.limitBytes;
+  }
+
+  get #chargedBytes(): number {
+    return this.#use.anonymousBytes + this.#use.socketBytes;
   }
 
   get #roomBytes(): number {
-    return ceilingShare * this.limitBytes - this.#use.anonymousBytes;
+    return ceilingShare * this.limitBytes - this.#chargedBytes;
   }
 
   #fits(bytes: number, isAllocated: boolean): boolean {
-    const { anonymousBytes, heapBytes, bufferBytes } = this.#use;
+    const { heapBytes, bufferBytes, socketBytes } = this.#use;
     const addedBytes = isAllocated ? 0 : bytes;
     // This includes the buffers that are not filled yet, so a request that has begun can usually be completed.
-    const allocatedBytes = overhead.bytes + heapBytes + bufferBytes + addedBytes;
+    const allocatedBytes = overhead.bytes + heapBytes + bufferBytes + socketBytes + addedBytes;
     // Other requests are in progress, and decoding and storing them will take memory too.
     const marginBytes = bufferBytes > this.limitBytes / 4 ? bytes : 0;
     if (!isAllocated && allocatedBytes + marginBytes > ceilingShare * this.limitBytes) return false;
-    if (anonymousBytes + addedBytes <= heapShares.full * this.limitBytes) return true;
+    if (this.#chargedBytes + addedBytes <= heapShares.full * this.limitBytes) return true;
     // The allocator has kept freed memory, in which it finds a place for a much smaller buffer.
-    return allocatedBytes < heapShares.tight * this.limitBytes && anonymousBytes - allocatedBytes > 8 * bytes;
+    return allocatedBytes < heapShares.tight * this.limitBytes && this.#chargedBytes - allocatedBytes > 8 * bytes;
   }
 
   get #mayCollect(): boolean {
@@ -85,6 +94,12 @@ export class ProcessResident implements ResidentMemory {
     return this.#fits(bytes, isAllocated);
   }
 
+  async stalledPeers(stalledMs: number): Promise<readonly StalledPeer[]> {
+    const isFilling = this.neededBytes >= heapShares.filling * this.limitBytes;
+    const wouldHelp = isFilling && this.#use.socketBytes >= minorSocketShare * this.limitBytes;
+    return wouldHelp ? this.#source.stalledPeers(stalledMs) : [];
+  }
+
   /** Called after each full garbage collection. */
   collected(): void {
     this.#use = this.#source.measure();
@@ -98,6 +113,7 @@ export class ProcessResident implements ResidentMemory {
       anonymousBytes: lowest('anonymousBytes'),
       heapBytes: lowest('heapBytes'),
       bufferBytes: lowest('bufferBytes'),
+      socketBytes: use.socketBytes,
     };
     this.#use = use;
     this.#live = live;
@@ -117,14 +133,15 @@ export class ProcessResident implements ResidentMemory {
   }
 
   describe(): string {
-    const { heapBytes, bufferBytes } = this.#live;
-    const sizes = [this.neededBytes, this.limitBytes, heapBytes, bufferBytes];
-    const [needed, limit, heap, buffers] = sizes.map((bytes) => `${Math.round(bytes / mebibyte)} MiB`);
-    return `the process needs ${needed} of the ${limit} of its container or host (heap ${heap}, buffers ${buffers})`;
+    const { heapBytes, bufferBytes, socketBytes } = this.#live;
+    const sizes = [this.neededBytes, this.limitBytes, heapBytes, bufferBytes, socketBytes];
+    const [needed, limit, heap, buffers, sockets] = sizes.map((bytes) => `${Math.round(bytes / mebibyte)} MiB`);
+    const parts = `heap ${heap}, buffers ${buffers}${socketBytes >= mebibyte ? `, sockets ${sockets}` : ''}`;
+    return `the process needs ${needed} of the ${limit} of its container or host (${parts})`;
   }
 }
 
 /** An allocator may keep freed memory forever. It also reuses that memory, which must therefore cause no refusal. */
-function neededBytes({ anonymousBytes, heapBytes, bufferBytes }: MemoryUse): number {
-  return Math.min(anonymousBytes, overhead.bytes + overhead.heapFactor * heapBytes + bufferBytes);
+function neededBytes({ anonymousBytes, heapBytes, bufferBytes, socketBytes }: MemoryUse): number {
+  return socketBytes + Math.min(anonymousBytes, overhead.bytes + overhead.heapFactor * heapBytes + bufferBytes);
 }

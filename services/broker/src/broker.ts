@@ -177,7 +177,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   const activity = prepareActivity(context, cluster, replication, groups.coordinator, transactions.coordinator);
   const backup = prepareBackup(context, cluster, replication, logs);
   const counted = { ...parts, rpc, rules, backup, activity, logins, gate: links.gate, logThreshold, probe };
-  const serving = { ...counted, neighbours: watchMemory(context, counted) };
+  const serving = { ...counted, neighbours: watchMemory(context, counted, listeners) };
   const handlers = createHandlers(context, serving);
 
   await joinCluster(context, cluster, control);

@@ -18,6 +18,7 @@ export { importPeer } from './import-peer.ts';
 export { toNetworkError } from './network-error.ts';
 export { openFilesLimit } from './open-files-limit.ts';
 export { readBytes } from './read-bytes.ts';
+export { stalledPeers } from './stalled-peers.ts';
 export { limitThreadMemory } from './workers.ts';
 
 /** The runtime of a node in production. */

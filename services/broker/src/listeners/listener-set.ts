@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import type { RpcHost } from '@naru/rpc';
-import type { Address, Clock, DescriptorBudget, Network, Timers } from '@naru/runtime';
+import type { Address, Clock, DescriptorBudget, Network, StalledPeer, Timers } from '@naru/runtime';
 import type { BrokerGate } from '../security/broker-gate.ts';
 import type { ConnectionRates } from '../security/quotas/connection-rates.ts';
 import type { AuthenticationRules } from '../security/sasl/authenticator.ts';
@@ -78,6 +78,10 @@ export class ListenerSet {
     for (const listener of this.#listeners) {
       listener.serve(grpcOf(this.#options.brokers.isUsed(listener.name)), kafka, rates);
     }
+  }
+
+  closeStalled(peers: readonly StalledPeer[]): void {
+    for (const listener of this.#listeners) listener.closeStalled(peers);
   }
 
   /** Closes the connections of clients, and keeps the listeners for brokers. */

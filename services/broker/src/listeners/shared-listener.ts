@@ -4,11 +4,13 @@ import {
   type Address,
   type Clock,
   type Connection,
+  formatAddress,
   type Listener,
   type Network,
   type NetworkError,
   type NetworkListenOptions,
   type PeerCertificate,
+  type StalledPeer,
   type Timer,
   type Timers,
   type TlsSource,
@@ -104,7 +106,7 @@ export class SharedListener {
   readonly #provisionals = new WeakMap<Connection, ProvisionalConnection>();
   #early: Connection[] = [];
   #listener: Listener | undefined;
-  #connectionsCount = 0;
+  readonly #open = new Set<Connection>();
   #servers: ProtocolServers | undefined;
   /** Undefined if the connection rate is not limited. */
   #rates: ConnectionRates | undefined;
@@ -131,7 +133,16 @@ export class SharedListener {
 
   /** The number of open connections that were accepted since the broker began to serve. */
   get connectionsCount(): number {
-    return this.#connectionsCount;
+    return this.#open.size;
+  }
+
+  closeStalled(peers: readonly StalledPeer[]): void {
+    const own = new Set(peers.filter(({ localPort }) => localPort === this.#listener?.address.port).map(formatAddress));
+    for (const connection of own.size > 0 ? this.#open : []) {
+      if (!own.has(formatAddress(connection.remote))) continue;
+      this.#warn(connection, 'the client does not read its responses, and memory is short (response.read.timeout.ms)');
+      connection.destroy();
+    }
   }
 
   /** Starts to serve: passes each connection to the handler of its protocol. */
@@ -267,14 +278,9 @@ export class SharedListener {
     }
     const acceptedMs = clock.monotonicMs();
     const head: Uint8Array[] = [];
-    let isCounted = true;
-    this.#connectionsCount++;
+    this.#open.add(connection);
     const closed = (): void => {
-      if (isCounted) {
-        quota.closed(connection.remote.host, this.#options);
-        this.#connectionsCount--;
-      }
-      isCounted = false;
+      if (this.#open.delete(connection)) quota.closed(connection.remote.host, this.#options);
       this.#provisionals.get(connection)?.end();
     };
     const deadline = timers.after(sniffTimeoutMs, () => {

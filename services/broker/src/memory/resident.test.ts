@@ -8,10 +8,11 @@ import type { StateKind } from './sizes.ts';
 
 const mebibyte = 1_048_576;
 const clock = { monotonicMs: () => 0 };
+const stalledPeers = async () => [];
 
 function heapOf(heapMiB: number, limitMiB: number) {
   const methods = { count: () => {}, makeRoom: () => true, collect: () => {}, describe: () => 'the container' };
-  const resident = { limitBytes: limitMiB * mebibyte, neededBytes: 0, isShort: false, ...methods };
+  const resident = { limitBytes: limitMiB * mebibyte, neededBytes: 0, isShort: false, stalledPeers, ...methods };
   return { limitBytes: heapMiB * mebibyte, liveBytes: 0, onCollected: () => {}, refresh: () => {}, resident };
 }
 

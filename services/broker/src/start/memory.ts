@@ -2,6 +2,7 @@ import { longWorkOf, type Runtime, type Steps, type Timer, untilNextTick } from 
 import type { ProcessLoad } from '@naru/service-process';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
+import type { ListenerSet } from '../listeners/listener-set.ts';
 import { LogMemory } from '../log/log-memory.ts';
 import { MemoryBudget } from '../memory/budget.ts';
 import { type StateKind, stateKinds } from '../memory/sizes.ts';
@@ -29,7 +30,11 @@ export function openBudget(
 }
 
 /** Keeps the budget current, and frees memory when it runs short. */
-export function watchMemory(context: BrokerContext, serving: Omit<ServingParts, 'neighbours'>): MemoryNeighbours {
+export function watchMemory(
+  context: BrokerContext,
+  serving: Omit<ServingParts, 'neighbours'>,
+  listeners: ListenerSet,
+): MemoryNeighbours {
   const { runtime, config, logger, memory: budget, logMemory, parts } = context;
   const { clock, timers } = runtime;
   const { cluster, replication, groups, transactions, shares, schedules, activity } = serving;
@@ -56,6 +61,8 @@ export function watchMemory(context: BrokerContext, serving: Omit<ServingParts, 
     void neighbours.askCoordinators();
   });
   repeat(intervalsMs.walk, function* () {
+    if (budget.demands('close-stalled-readers'))
+      void budget.resident?.stalledPeers(config['response.read.timeout.ms']).then((all) => listeners.closeStalled(all));
     yield* census.countRest();
     budget.owners.removeSilent(clock.monotonicMs());
     if (budget.demands('shrink-caches')) yield* transactions.markers.releaseForgotten();
