@@ -6,6 +6,7 @@ import { isMetadata, type StateKind } from './sizes.ts';
 interface Case {
   readonly used?: number;
   readonly failover?: number;
+  readonly latent?: number;
   readonly kind?: StateKind;
   readonly adds?: number;
   /** What the client already holds of that kind, and of partitions. */
@@ -27,6 +28,7 @@ function refusingNode(given: Case): string | undefined {
   const situation: Situation = {
     ...at(used + failover),
     freeBytes: 90 - used,
+    latentBytes: given.latent ?? 0,
     owners: { largestBytes: largest, largestMetadataBytes: largest },
     neighbours: { failoverBytes: failover, brokers, fullCoordinator: given.fullCoordinator },
     coordinators: { fullest: { name: 'coordinator 1', share: coordinator / 100 } },
@@ -47,6 +49,15 @@ test.each<[string, Case, string, Case]>([
   ['metadata has only the room below 85 %', { used: 80, holds: 1.1, kind: 'settings' }, here, { holds: 0.9 }],
   ['a client can use its own topics', { used: 80, holds: 1, topics: 60, kind: 'settings' }, here, { kind: 'groups' }],
   ['partitions stop at 85 %', { used: 85, kind: 'partitions' }, here, { used: 84.9 }],
+  [
+    'large clients leave room for records',
+    { used: 70, latent: 15, kind: 'partitions', holds: 4 },
+    here,
+    { latent: 14 },
+  ],
+  ['others may use it up to 90 %', { used: 70, latent: 20, kind: 'partitions', holds: 2 }, here, { latent: 19 }],
+  ['that room spares the minimum', { used: 70, latent: 30, kind: 'partitions', holds: 1 }, here, { holds: 0.2 }],
+  ['that room stops only partitions', { used: 70, latent: 30, kind: 'partitions', holds: 4 }, here, { kind: 'groups' }],
   ['only the minimum remains from 87 %', { used: 87, holds: 0.05 }, here, { holds: 0.03 }],
   ['everything stops at 90 %', { used: 90 }, here, { used: 89 }],
   ['state can always shrink', { used: 95, holds: 40 }, here, { adds: -1 }],

@@ -42,6 +42,8 @@ export interface Neighbours {
 export interface Situation extends Pressure {
   /** What remains below `heapShares.full`, without any reserve. */
   readonly freeBytes: number;
+  /** What the existing partitions will add when all have records and a backup runs. */
+  readonly latentBytes: number;
   readonly owners: Pick<Owners, 'largestBytes' | 'largestMetadataBytes'>;
   readonly neighbours: Neighbours;
   readonly coordinators: { readonly fullest: { readonly name?: string; readonly share: number } };
@@ -67,7 +69,7 @@ const minimum = { roomPart: 1 / 64, bytesMax: 2 * 1_048_576 };
 
 /** Names the node that has no room for one of the `kinds` of a growth. The first case that applies decides. */
 export function shortageOf(
-  { limitBytes, share, freeBytes, roomBytes, owners, neighbours, coordinators }: Situation,
+  { limitBytes, share, freeBytes, latentBytes, roomBytes, owners, neighbours, coordinators }: Situation,
   owner: Pick<Owner, 'held' | 'bytes' | 'metadataBytes'>,
   growth: Growth,
   kinds: readonly StateKind[],
@@ -95,6 +97,9 @@ export function shortageOf(
   const exceedsCoordinator = (usedShare: number): boolean =>
     isMetadata(kind) && heldBytes >= refusedBytes(usedShare, owners.largestMetadataBytes);
   const afterwards = { limitBytes, share: share + addedBytes / limitBytes, roomBytes: roomBytes - addedBytes };
+  // Neither records nor the backup can be refused later, so partitions need that room now.
+  const keptBytes = heldBytes > largeBytes(afterwards, true) ? usageShare * limitBytes : 0;
+  if (kind === 'partitions' && freeBytes - addedBytes - latentBytes < keptBytes) return { kind, node: thisBroker };
   const node =
     (exceedsBroker(afterwards) && thisBroker) ||
     neighbours.brokers.find((each) => exceedsBroker(each) && each.mayHold(growth))?.name ||

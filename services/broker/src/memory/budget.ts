@@ -11,6 +11,8 @@ const failoverShare = 0.1;
 const noiseShare = 0.05;
 /** Up to this share, a transient kind is admitted at every level, so that running applications continue. */
 const transientShare = 0.03;
+/** The code for records and for the backup, which V8 compiles when it first runs. */
+const laterCodeBytes = 4_000_000;
 const fullMsMin = 45_000;
 const kinds = Object.keys(stateKinds) as StateKind[];
 
@@ -40,6 +42,11 @@ export class MemoryBudget {
   #otherBytes = 0;
   /** The part of the estimates for state that does not exist yet. It must not explain any of the measured heap. */
   promisedBytes = (): number => 0;
+  /** The part of the estimates for the first records of logs that are still empty. It may walk the logs. */
+  unwrittenBytes = (): number => 0;
+  backupBytes = (): number => 0;
+  /** The measured heap that only `unwrittenBytes` explains. It becomes `other` as the records arrive. */
+  #hiddenBytes = 0;
   /** The last measurement, and the state that was admitted since. */
   #usedBytes = 0;
   /**
@@ -60,7 +67,13 @@ export class MemoryBudget {
 
   /** Charges the part of the last measurement that the estimates do not explain as `other`. */
   reconcile(): void {
-    this.#otherBytes = Math.max(0, (this.#heap?.liveBytes ?? 0) - (this.#stateBytes - this.promisedBytes()));
+    const unexplainedBytes = (this.#heap?.liveBytes ?? 0) - (this.#stateBytes - this.promisedBytes());
+    this.#otherBytes = Math.max(0, unexplainedBytes);
+    this.#hiddenBytes = Math.max(0, unexplainedBytes + this.unwrittenBytes()) - this.#otherBytes;
+  }
+
+  get latentBytes(): number {
+    return this.#hiddenBytes + this.backupBytes() + (this.#heap === undefined ? 0 : laterCodeBytes);
   }
 
   /** `bytes` is called several times a second, and must not walk the collection. */

@@ -67,7 +67,11 @@ export const itemBytes = {
   scheduleReceipt: 400,
   /** In the metadata, which every broker has. */
   partition: 1_000,
+  /** A partition of the cluster during a round of the backup, which any broker may run. */
+  backedUpPartition: 600,
   replica: 11_000,
+  /** The part of `replica` and `segment` that a log takes only with its first records. */
+  firstRecords: 3_200,
   segment: 3_400,
   setting: 200,
   /** A resource with ACLs, and one ACL. Both include the index of the authorizer. */

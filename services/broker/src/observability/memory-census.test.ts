@@ -3,6 +3,13 @@ import { MemoryBudget } from '../memory/budget.ts';
 import { emptyImage, type TopicImage } from '../metadata/metadata-image.ts';
 import { type CountedParts, MemoryCensus } from './memory-census.ts';
 
+const unused = {
+  groups: { allShards: [] },
+  transactions: { allShards: [] },
+  shares: { bytes: 0, promisedBytes: 0 },
+  schedules: { shards: { all: [] } },
+};
+
 test.for([
   ['logs that were measured before the metadata arrived are never counted twice', 3_000, 0.6],
   ['logs that are not open yet explain nothing of the measured heap', 2_000, 0.744],
@@ -13,11 +20,8 @@ test.for([
   const census = new MemoryCensus(budget, {
     brokerId: 1,
     image: () => image,
-    logs: { count },
-    groups: { allShards: [] },
-    transactions: { allShards: [] },
-    shares: { bytes: 0, promisedBytes: 0 },
-    schedules: { shards: { all: [] } },
+    logs: { count, logs: [] },
+    ...unused,
   } as unknown as CountedParts);
   budget.reconcile();
   Array.from(census.countMetadata());
@@ -30,3 +34,36 @@ test.for([
   expect([...Array.from(census.countMetadata(), share), share()]).toEqual([0.6, expected]);
   expect(budget.bytesOf('partitions')).toBeGreaterThan(4e7);
 });
+
+test.each([96, 128, 256, 400])(
+  'the empty partitions that fill %i MiB have room for records and the backup',
+  (heapMiB) => {
+    // As measured on a real broker.
+    const bytes = { broker: 24.5e6, usedBroker: 28.5e6, empty: 12_200, written: 15_400, backedUp: 16_000 };
+    const heap = { limitBytes: heapMiB * 1_048_576, liveBytes: 0, onCollected: () => {}, refresh: () => {} };
+    const budget = new MemoryBudget(heap.limitBytes, { monotonicMs: () => 0 }, heap);
+    const logs = { count: 0, logs: [] as object[] };
+    let image = emptyImage;
+    const census = new MemoryCensus(budget, {
+      brokerId: 1,
+      image: () => image,
+      logs,
+      ...unused,
+    } as unknown as CountedParts);
+    const topic = { partitions: Array(100).fill({ replicas: [1] }) } as unknown as TopicImage;
+    const refusalOf = (principal: string, count: number) =>
+      budget.admit({ principal, host: '' }, { resource: '', bytes: { partitions: count * bytes.written } });
+    while (refusalOf('large', 100) === undefined) {
+      logs.count = logs.logs.push(...Array(100).fill({ sizeBytes: 0 }));
+      image = { ...image, topics: image.topics.with(new Map([[`topic-${logs.count}`, topic]])) };
+      heap.liveBytes = bytes.broker + logs.count * bytes.empty;
+      Array.from(census.countMetadata());
+      budget.reconcile();
+      budget.update();
+    }
+    const share = (bytes.usedBroker + logs.count * bytes.backedUp) / heap.limitBytes;
+    expect(share).toBeLessThan(0.851);
+    expect(share).toBeGreaterThan(0.83);
+    expect(refusalOf('small', 50)).toBeUndefined();
+  },
+);

@@ -12,7 +12,7 @@ import type { TransactionCoordinator } from '../transactions/coordinator/transac
 export interface CountedParts {
   readonly brokerId: number;
   readonly image: () => MetadataImage;
-  readonly logs: { readonly count: number };
+  readonly logs: { readonly count: number; readonly logs: Iterable<{ readonly sizeBytes: number }> };
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
   readonly shares: ShareLeader;
@@ -40,6 +40,8 @@ export class MemoryCensus {
     const openBytes = (): number => sumOf(transactions.allShards, (shard) => shard.transactions.openBytes);
     const unopenedBytes = (): number => Math.max(0, this.#replicasCount - logs.count) * logBytes;
     budget.promisedBytes = () => openBytes() + shares.promisedBytes + unopenedBytes();
+    budget.unwrittenBytes = () => sumOf(logs.logs, ({ sizeBytes }) => (sizeBytes === 0 ? itemBytes.firstRecords : 0));
+    budget.backupBytes = () => this.#partitionsCount * itemBytes.backedUpPartition;
     budget.count('transactions', openBytes);
     budget.count('transactions', () => sumOf(groups.allShards, ({ committed }) => committed.undecided.bytes));
     budget.count('groups', () => sumOf(groups.allShards, ({ committed }) => committed.footprint.groupsBytes));
