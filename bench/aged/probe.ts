@@ -4,7 +4,7 @@ import { type Profiler, Session } from 'node:inspector/promises';
 import { createServer } from 'node:net';
 import { PerformanceObserver } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { GCProfiler, getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+import { GCProfiler, getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { isMainThread } from 'node:worker_threads';
 
 export interface Reading {
@@ -26,6 +26,8 @@ let collections: Span[] = [];
 let session: Session | undefined;
 let recovery: GCProfiler | undefined;
 let peakBytes = 0;
+let samples: { readonly heap: number; readonly total: number }[] = [];
+let sampleAtCpuMs = Number.POSITIVE_INFINITY;
 let last = now();
 
 function now(): { atMs: number; cpuMs: number } {
@@ -38,11 +40,24 @@ function liveBytes(): number {
   return getHeapStatistics().used_heap_size;
 }
 
+/** The collections take half of the thread's time at first, and a tenth later. */
+function sample(): void {
+  const [{ cpuMs }, heap] = [now(), liveBytes()];
+  samples.push({ heap, total: heap + process.memoryUsage().arrayBuffers });
+  sampleAtCpuMs = cpuMs + (samples.length < 12 ? 2 : 10) * (now().cpuMs - cpuMs);
+}
+
+function largestGrowth(part: 'heap' | 'total'): Reading {
+  sampleAtCpuMs = Number.POSITIVE_INFINITY;
+  return { value: Math.max(...samples.map((each) => each[part])) - (samples[0]?.[part] ?? 0) };
+}
+
 function tick(): void {
   const current = now();
   const cpuMs = current.cpuMs - last.cpuMs;
   if (cpuMs > tickMs) blocks.push({ fromMs: last.atMs, toMs: current.atMs, cpuMs });
   last = current;
+  if (current.cpuMs >= sampleAtCpuMs) sample();
   if (recovery === undefined) return;
   // Only a full collection shows what is live. One runs whenever the peak may have grown by a tenth.
   const old = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith('new_'));
@@ -74,6 +89,18 @@ function stackOf({ nodes, startTime, samples = [], timeDeltas = [] }: Profiler.P
 
 const commands = {
   heap: (): Reading => ({ value: liveBytes() }),
+
+  /** Samples the live memory until `added` or `addedHeap` asks for its largest growth. */
+  watch(): Reading {
+    // Code that is dropped would hide growth, and buffers that are freed later would count as live.
+    setFlagsFromString('--no-flush-bytecode --no-concurrent-array-buffer-sweeping');
+    liveBytes();
+    samples = [];
+    sample();
+    return { value: 0 };
+  },
+  added: (): Reading => largestGrowth('total'),
+  addedHeap: (): Reading => largestGrowth('heap'),
 
   /** The largest heap after a full collection since the start. This ends the additional collections. */
   peak(): Reading {

@@ -35,6 +35,10 @@ export class NodeProcess {
     return this.#program?.isRunning ?? false;
   }
 
+  get pid(): number | undefined {
+    return this.#program?.child.pid;
+  }
+
   /** Why the node is down, as the end of a sentence that starts with its name. */
   get reason(): string {
     return this.#program?.exitReason ?? 'has not exited';

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { get } from 'node:http';
-import { connect } from 'node:net';
 import { join } from 'node:path';
-import { json, text as readText } from 'node:stream/consumers';
+import { text as readText } from 'node:stream/consumers';
 import { Client } from '@naru/client';
 import { type Api, apis, type Decoded, type Encodable, type Fields } from '@naru/kafka-protocol';
 import { createRpc, type RpcChannel, type UnaryMethod } from '@naru/rpc';
 import { createClientRuntime } from '@naru/runtime/node';
 import { type StateKind, stateKinds } from '../../../services/broker/src/memory/sizes.ts';
+import { askProbe, probeOptions } from '../../harness/aged/probe-client.ts';
 import { SmallCluster } from '../../harness/aged/small-cluster.ts';
 import { host, orThrow, patienceMs, retry, Wire } from '../../harness/aged/wire.ts';
 import type { NodeProcess, Settings } from '../../harness/node-process.ts';
@@ -74,7 +74,7 @@ export class Stage implements AsyncDisposable {
   #channel: Promise<RpcChannel> | undefined;
 
   static async prepare(heapMiB: number, settings: Settings = {}): Promise<Stage> {
-    const broker = { root, heapMiB, nodeOptions: `--expose-gc --import=${join(root, 'bench/aged/probe.ts')}` };
+    const broker = { root, heapMiB, nodeOptions: probeOptions };
     return new Stage(await SmallCluster.prepare({ root, heapMiB: 400 }, [broker], { ...brokerSettings, ...settings }));
   }
 
@@ -150,10 +150,8 @@ export class Stage implements AsyncDisposable {
   }
 
   /** After a full garbage collection. */
-  async heapBytes(): Promise<number> {
-    const socket = connect(join(this.broker.directory, 'probe.sock'));
-    socket.write(JSON.stringify(['heap']));
-    return ((await json(socket)) as { value: number }).value;
+  heapBytes(): Promise<number> {
+    return askProbe(this.broker, 'heap');
   }
 
   async stopClient(): Promise<void> {
