@@ -3,15 +3,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { apis } from '@naru/kafka-protocol';
 import { expect, test } from 'vitest';
 import { stateKinds } from '../../../services/broker/src/memory/sizes.ts';
-import { commit } from '../../harness/aged/requests.ts';
+import { batchOf, commit, produce } from '../../harness/aged/requests.ts';
 import { chunks, inParallel, patienceMs, Retriable, retry } from '../../harness/aged/wire.ts';
 import { mebibyte, range } from '../../harness/expensive-requests.ts';
 import { runTool } from '../../harness/processes.ts';
 import { Application } from '../application.ts';
 import { clientId, type Growth, nameOf, Stage, topic } from './stage.ts';
-import { growths } from './table.ts';
+import { followers, growths } from './table.ts';
 
 const patiently = { timeout: patienceMs, interval: 1_000 };
+const isExtra = (name: string): boolean => name.startsWith(topic);
 
 /** A refusal must be retriable, and is not repeated. Returns the number of the next step. */
 async function run(stage: Stage, growth: Growth, from: number, to: number, isDone = () => false): Promise<number> {
@@ -27,7 +28,7 @@ async function run(stage: Stage, growth: Growth, from: number, to: number, isDon
 }
 
 /** Some refusals reach no client as an error, so the broker's counter decides. The client then keeps asking. */
-async function growUntilRefused(stage: Stage, growth: Growth): Promise<number> {
+async function growUntilRefused(stage: Stage, growth: Growth, knownRefusals = 0): Promise<number> {
   let isRefused = false;
   let scrape: ReturnType<Stage['budget']> | undefined;
   const check = async (): Promise<boolean> => {
@@ -35,7 +36,7 @@ async function growUntilRefused(stage: Stage, growth: Growth): Promise<number> {
     scrape ??= stage.budget().finally(() => {
       scrape = undefined;
     });
-    if ((await scrape).refusals > 0) isRefused = true;
+    if ((await scrape).refusals > knownRefusals) isRefused = true;
     return isRefused;
   };
   using _ = setInterval(() => check().catch(() => {}), 2_000);
@@ -65,6 +66,12 @@ async function checkDoctor({ bootstrapServers }: Stage, { kinds }: Growth): Prom
   await expect.poll(doctor, { timeout: 60_000, interval: 3_000 }).toMatch(finding);
 }
 
+/** Partitions cost more once they have records, and only those give the backup work. */
+async function writeEverywhere({ client, wire }: Stage): Promise<void> {
+  const names = (await client.admin().listTopics()).map(({ name }) => name).filter(isExtra);
+  await inParallel(names.length, 4, (i) => retry(() => produce(wire, names[i] as string, batchOf(['value']))));
+}
+
 async function checkBackgroundWork(stage: Stage): Promise<void> {
   const admin = stage.client.admin();
   const url = `file://${join(stage.broker.directory, '../backup')}`;
@@ -79,7 +86,6 @@ async function checkBackgroundWork(stage: Stage): Promise<void> {
 
 /** Removes nothing but the kinds of state that the doctor may have named. */
 async function cure(stage: Stage, growth: Growth, steps: number): Promise<void> {
-  const isExtra = (name: string): boolean => name.startsWith(topic);
   await stage.stopClient();
   await growth.cure?.(stage, steps);
   if (growth.kinds.some((kind) => ['groups', 'members', 'share-partitions'].includes(kind))) {
@@ -142,7 +148,16 @@ test.for(growths.map((growth) => [growth.name, growth] as const))(
       );
       await application.check();
       await application.restart();
+      const follower = followers.get(growth);
+      const followerSteps = follower && (await growUntilRefused(stage, follower, (await stage.budget()).refusals));
+      if (follower) await writeEverywhere(stage);
       await checkBackgroundWork(stage);
+      if (follower) {
+        const share = (await stage.heapBytes()) / limitBytes;
+        console.error(`${name}, then ${follower.name}, records and the backup: ${share.toFixed(2)} of the heap`);
+        expect.soft(share, 'the used share with both kinds').toBeLessThan(0.9);
+        await cure(stage, follower, followerSteps ?? 0);
+      }
 
       await cure(stage, growth, end);
       await checkRefusalEnds(stage, limitBytes);

@@ -72,6 +72,9 @@ export const growths: readonly Growth[] = Object.values(keeping)
   .flatMap((shapes) => Object.values(shapes))
   .flatMap((shape) => (typeof shape === 'string' ? [] : shape));
 
+/** The second generator continues on the broker that the first has filled, which costs far less than a new broker. */
+export const followers: ReadonlyMap<Growth, Growth> = new Map([[metadata.topics, writes.producers]]);
+
 /** The other APIs of clients, by the reason why they keep nothing. `nothing.slow.test.ts` measures them. */
 export const keepingNothing: Readonly<Record<string, string>> = {
   'It only reads': `ApiVersions ConsumerGroupDescribe DescribeAcls DescribeBackup DescribeClientQuotas DescribeCluster
