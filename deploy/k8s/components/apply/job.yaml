@@ -36,11 +36,20 @@ spec:
             - -c
             - |
               if [ -e /etc/naru/admin.properties ]; then
-                set -- --bootstrap-server naru:9096 --command-config /etc/naru/admin.properties
+                second=/run/secrets/naru-users/admin
+                if [ -e $second ] && [ "$(cat $second)" != "$(cat /run/secrets/naru-admin/password)" ]; then
+                  echo "Remove the entry admin from the Secret naru-users. A second password would lock out the tools." >&2
+                  exit 1
+                fi
+                # These files override passwordFile and passwordEnv, so cluster.yaml cannot change the password either.
+                find -L /run/secrets/naru-users -maxdepth 1 -type f -exec ln -st /run/passwords {} +
+                ln -sf /run/secrets/naru-admin/password /run/passwords/admin
+                set -- --bootstrap-server naru:9096 --command-config /etc/naru/admin.properties \
+                  --password-dir /run/passwords
               else
-                set -- --bootstrap-server naru:9092
+                set -- --bootstrap-server naru:9092 --password-dir /run/secrets/naru-users
               fi
-              exec naru apply cluster.yaml --password-dir /run/secrets/naru-users "$@" $APPLY_ARGUMENTS
+              exec naru apply cluster.yaml "$@" $APPLY_ARGUMENTS
           env:
             - name: APPLY_ARGUMENTS
               valueFrom:
@@ -62,6 +71,7 @@ spec:
             - {name: authority, mountPath: /run/secrets/naru-broker-certificates, readOnly: true}
             - {name: admin, mountPath: /run/secrets/naru-admin, readOnly: true}
             - {name: users, mountPath: /run/secrets/naru-users, readOnly: true}
+            - {name: passwords, mountPath: /run/passwords}
       # The Secrets are optional because a plaintext cluster has none.
       volumes:
         - name: file
@@ -78,3 +88,5 @@ spec:
           secret: {secretName: naru-admin, optional: true, defaultMode: 0440}
         - name: users
           secret: {secretName: naru-users, optional: true, defaultMode: 0440}
+        - name: passwords
+          emptyDir: {}

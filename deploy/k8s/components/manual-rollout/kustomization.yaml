@@ -8,3 +8,16 @@ patches:
       name: naru-(broker|coordinator)
     patch: |
       - {op: replace, path: /spec/updateStrategy, value: {type: OnDelete}}
+  # Until then, the pods need the previous ConfigMaps, which Argo CD and Flux would delete at once.
+  - target:
+      kind: ConfigMap
+      name: naru-(broker|coordinator)
+    patch: |
+      apiVersion: v1
+      kind: ConfigMap
+      metadata:
+        name: any
+        annotations:
+          argocd.argoproj.io/compare-options: IgnoreExtraneous
+          argocd.argoproj.io/sync-options: Prune=false
+          kustomize.toolkit.fluxcd.io/prune: disabled

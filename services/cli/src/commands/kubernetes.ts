@@ -1,6 +1,7 @@
 import { isHost } from '../certificates/request.ts';
 import type { Command } from '../command.ts';
 import { type FlagValues, parseFlags, rejectFlags, UsageError, wholeNumber } from '../flags.ts';
+import { type Again, againWith, whileInterruptible } from '../kubernetes/advice.ts';
 import { Kubectl } from '../kubernetes/kubectl.ts';
 import { rollOut } from '../kubernetes/rollout.ts';
 import { runInPod } from '../kubernetes/run-in-pod.ts';
@@ -16,6 +17,7 @@ const flags = {
   restart: { kind: 'switch', doc: 'rollout: also restart the pods that are up to date' },
   force: { kind: 'switch', doc: 'stop: also if this interrupts the cluster' },
   dir: { kind: 'value', value: 'directory', doc: 'secrets: the local copy of the Secrets (default: certificates)' },
+  reuse: { kind: 'switch', doc: "secrets: use the passwords and keys in another cluster's --dir, as for a restore" },
   user: { kind: 'list', value: 'name', doc: 'secrets: create a password in the Secret naru-users' },
   brokers: {
     kind: 'value',
@@ -46,9 +48,12 @@ const certificateFlags = ['brokers', 'domain', 'days', 'renew', 'replace-ca', 'l
 
 const actions: Readonly<Record<string, Action>> = {
   secrets: {
-    flags: ['dir', 'user', 'without-certificates', ...certificateFlags],
+    flags: ['dir', 'reuse', 'user', 'without-certificates', ...certificateFlags],
     operandsMax: 0,
-    run: ({ kubectl }, _, values) => updateSecrets(kubectl, secretOptionsOf(values)),
+    run: ({ kubectl, again }, _, values) => {
+      const advice = (): string => `The Secrets listed above are complete. To continue, run:${again()}`;
+      return whileInterruptible(kubectl, advice, () => updateSecrets(kubectl, secretOptionsOf(values, again)));
+    },
   },
   rollout: {
     flags: ['restart', 'timeout'],
@@ -74,7 +79,7 @@ export const command: Command<typeof flags> = {
   usage: `naru kubernetes -n NAMESPACE ACTION
 
   secrets                   Creates the missing certificates and passwords, and renews certificates
-  rollout [KUSTOMIZATION]   Applies the manifests, and restarts each outdated pod when that is safe
+  rollout [KUSTOMIZATION]   Checks and applies the manifests, and restarts each outdated pod when that is safe
   stop POD ...              Stops nodes, and keeps their volumes accessible in the container 'stopped'
   start [POD ...]           Starts these nodes, or all stopped nodes
   run POD -- COMMAND        Runs a command of naru with the settings of a node, such as: coordinator status`,
@@ -93,11 +98,12 @@ export const command: Command<typeof flags> = {
     if (operands.length > operandsMax) throw new UsageError(`unexpected argument '${operands[operandsMax]}'`);
     const others = Object.values(actions).flatMap((each) => each.flags.filter((flag) => !action.flags.includes(flag)));
     rejectFlags(values, others, `to 'naru kubernetes ${name}'`);
-    return (await action.run(await targetOf(values), operands, values)) ?? 0;
+    return (await action.run(await targetOf(positional, values), operands, values)) ?? 0;
   },
 };
 
-async function targetOf({ namespace, context, timeout = '30m' }: Values): Promise<Target> {
+async function targetOf(words: readonly string[], { namespace, context, ...others }: Values): Promise<Target> {
+  const { timeout = '30m' } = others;
   // For an empty name, kubectl would use its current namespace or context.
   if (!/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(namespace))
     throw new UsageError(`--namespace must have up to 63 lowercase letters, digits and '-', not '${namespace}'`);
@@ -105,10 +111,11 @@ async function targetOf({ namespace, context, timeout = '30m' }: Values): Promis
   const timeoutMs = parseDuration(timeout);
   if (timeoutMs === undefined)
     throw new UsageError(`--timeout must be a duration such as 90s, 10m or 2h, not '${timeout}'`);
-  return { kubectl: await Kubectl.open(namespace, context), timeoutMs };
+  const kubectl = await Kubectl.open(namespace, context);
+  return { kubectl, timeoutMs, again: againWith(kubectl, words, others) };
 }
 
-function secretOptionsOf(values: Values): SecretOptions {
+function secretOptionsOf(values: Values, again: Again): SecretOptions {
   if (values['without-certificates']) rejectFlags(values, certificateFlags, 'with --without-certificates');
   if (values.dir === '') throw new UsageError('--dir must not be empty');
   const invalid = values.user.find((user) => !/^[\w-][\w.-]{0,199}$/.test(user));
@@ -122,6 +129,8 @@ function secretOptionsOf(values: Values): SecretOptions {
   return {
     directory: values.dir ?? 'certificates',
     users: values.user,
+    reuses: values.reuse,
+    again,
     hasCertificates: !values['without-certificates'],
     // A Secret holds 1 MiB.
     brokers: wholeNumber('brokers', values.brokers ?? '3', 1, 200),

@@ -7,7 +7,9 @@ import { authoritySubject, CertificateDirectory, hostsOf } from '../certificates
 import { readCertificates, readKey, writeAtomically } from '../certificates/pem-file.ts';
 import { CommandError } from '../command.ts';
 import { remark } from '../flags.ts';
-import { type NodeSet, type Role, roles } from './nodes.ts';
+import { type Again, kubectlCommand } from './advice.ts';
+import type { Kubectl } from './kubectl.ts';
+import { type NodeSet, type Role, roles, usualCoordinators } from './nodes.ts';
 import type { SecretSet } from './secret-set.ts';
 
 export interface CertificateOptions {
@@ -19,10 +21,13 @@ export interface CertificateOptions {
   readonly renewsAll: boolean;
   readonly replacesAuthority: boolean;
   readonly keepsKeyLocal: boolean;
+  readonly again: Again;
 }
 
 interface Cluster {
-  readonly namespace: string;
+  readonly kubectl: Kubectl;
+  /** A directory for advice, which does not exist yet. */
+  readonly newDirectory: string;
   readonly sets: readonly NodeSet[];
   readonly secrets: SecretSet;
 }
@@ -37,7 +42,6 @@ interface Keystore {
 
 /** No pod mounts this Secret. */
 const authoritySecret = 'naru-ca';
-const coordinatorCount = 3;
 const secretOf = (role: Role): string => `naru-${role}-certificates`;
 const nodeSecrets = roles.map(secretOf);
 const services = ['connect', 'schema-registry'];
@@ -50,7 +54,7 @@ export async function prepareCertificates(
 ): Promise<Map<string, Map<string, Buffer>>> {
   const { directory, days, renewsAll, replacesAuthority } = options;
   const { secrets } = cluster;
-  if (!replacesAuthority) fetchAuthority(cluster, directory);
+  if (!replacesAuthority) fetchAuthority(cluster, options);
   const keystores = [...serviceKeystores(secrets), ...roles.flatMap((role) => nodeKeystores(cluster, role, options))];
   const requests = keystores.map(({ name, secret, key, hosts }) => {
     const stored = secrets.get(secret, key);
@@ -62,7 +66,7 @@ export async function prepareCertificates(
   if (isOwnAuthority() && !hasKey()) {
     remark(
       `No certificate can be issued, because neither ${directory} nor the Secret ${authoritySecret} has the key of the CA. ` +
-        'Run this command once where the certificates were created. If the key is lost, use --replace-ca with a new --dir',
+        `Run this command once where the certificates were created. ${replacementAdvice(cluster, options)}`,
     );
   }
   await new CertificateDirectory(directory, days, { renewsAll }).update(requests);
@@ -81,8 +85,15 @@ export async function prepareCertificates(
   return result;
 }
 
+function replacementAdvice({ newDirectory }: Cluster, { again }: CertificateOptions): string {
+  const command = again({ dir: newDirectory, 'replace-ca': true });
+  return `If the key is lost, create a new CA, which locks out all clients until they trust it:${command}`;
+}
+
 /** Gives the directory the CA that the nodes trust, and refuses a directory with another CA. */
-function fetchAuthority({ namespace, sets, secrets }: Cluster, directory: string): void {
+function fetchAuthority(cluster: Cluster, options: CertificateOptions): void {
+  const { kubectl, sets, secrets, newDirectory } = cluster;
+  const { directory, again } = options;
   const [file, keyFile] = [join(directory, 'ca.pem'), join(directory, 'ca.key')];
   const hasAuthority = (name: string): boolean => secrets.get(name, 'ca.pem') !== undefined;
   const sources = (nodeSecrets.some(hasAuthority) ? nodeSecrets : [authoritySecret]).filter(hasAuthority);
@@ -90,12 +101,14 @@ function fetchAuthority({ namespace, sets, secrets }: Cluster, directory: string
     const stored = secrets.get(name, 'ca.pem');
     if (readCertificates(stored).length === 0)
       throw new CommandError(
-        `ca.pem in the Secret ${name} is not a certificate. Delete that Secret, and run this command again`,
+        `ca.pem in the Secret ${name} is not a certificate. Create that Secret again:` +
+          kubectlCommand(kubectl, 'delete', 'secret', name) +
+          again(),
       );
     if (existsSync(file) && publicKeysIn(file) !== publicKeysIn(stored)) {
       throw new CommandError(
-        `${file} is not the CA of the Secret ${name}, so no Secret was changed. To keep the cluster's CA, use a new --dir. ` +
-          '--replace-ca installs the CA of the directory, and locks out all clients that do not trust it',
+        `${file} is not the CA of the Secret ${name}, so no Secret was changed. --replace-ca installs the CA of the ` +
+          `directory, and locks out all clients that do not trust it. To keep the cluster's CA, run:${again({ dir: newDirectory })}`,
       );
     }
     copyUnlessOlder(stored, file);
@@ -103,11 +116,12 @@ function fetchAuthority({ namespace, sets, secrets }: Cluster, directory: string
   const [authority] = readCertificates(file);
   if (authority === undefined && usesCertificates(sets)) {
     throw new CommandError(
-      `the cluster is running, but neither ${directory} nor a Secret has its CA. Use the --dir of its installation, or --replace-ca`,
+      `the cluster is running, but neither ${directory} nor a Secret has its CA. Use the --dir of its installation. ` +
+        replacementAdvice(cluster, options),
     );
   }
   if (authority !== undefined && sources.length === 0)
-    remark(`The namespace ${namespace} receives the existing CA in ${directory}. Use one --dir for each cluster`);
+    remark(`The namespace ${kubectl.namespace} receives the existing CA in ${directory}`);
   const storedKey = secrets.get(authoritySecret, 'ca.key');
   const key = readKey(storedKey);
   if (storedKey && key && !existsSync(keyFile) && authority?.checkPrivateKey(key)) writeAtomically(keyFile, storedKey);
@@ -141,10 +155,11 @@ function hostsIn(stored: Buffer | undefined): string[] {
   return hostsOf(leafOf(stored));
 }
 
-function nodeKeystores({ namespace, sets, secrets }: Cluster, role: Role, options: CertificateOptions): Keystore[] {
+function nodeKeystores({ kubectl, sets, secrets }: Cluster, role: Role, options: CertificateOptions): Keystore[] {
+  const { namespace } = kubectl;
   const secret = secretOf(role);
   const replicas = sets.find((each) => each.role === role)?.set.spec.replicas ?? 0;
-  const length = Math.max(replicas, role === 'broker' ? options.brokers : coordinatorCount);
+  const length = Math.max(replicas, role === 'broker' ? options.brokers : usualCoordinators);
   const storedIds = secrets
     .keysOf(secret)
     .flatMap((key) => new RegExp(`^naru-${role}-(\\d+)\\.pem$`).exec(key)?.[1] ?? []);

@@ -1,8 +1,9 @@
-import { execFile, spawn } from 'node:child_process';
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { CommandError } from '../command.ts';
 
 export interface Metadata {
   readonly name: string;
+  readonly namespace?: string;
   readonly uid?: string;
   readonly generation?: number;
   readonly resourceVersion?: string;
@@ -14,6 +15,8 @@ export interface Metadata {
 export interface KubernetesObject {
   readonly kind: string;
   readonly metadata: Metadata;
+  /** The entries of a ConfigMap or a Secret. */
+  readonly data?: Readonly<Record<string, string>>;
 }
 
 /** kubectl has run and reported a failure. */
@@ -25,11 +28,13 @@ const outputBytesMax = 64 * 2 ** 20;
 /** Runs the user's kubectl, which already knows the credentials, the plug-ins and the kustomize of the user. */
 export class Kubectl {
   readonly namespace: string;
-  readonly #scope: readonly string[];
+  /** The flags that select the namespace and the context. */
+  readonly scope: readonly string[];
+  readonly #children = new Set<ChildProcess>();
 
   private constructor(namespace: string, context: string) {
     this.namespace = namespace;
-    this.#scope = ['-n', namespace, ...(context === '' ? [] : [`--context=${context}`])];
+    this.scope = ['-n', namespace, ...(context === '' ? [] : [`--context=${context}`])];
   }
 
   /** Reads the current context once, because the user may switch to another cluster during a long rollout. */
@@ -43,12 +48,14 @@ export class Kubectl {
   call(args: readonly string[], input?: object): Promise<string> {
     return new Promise((resolve, reject) => {
       const options = { timeout: callMsMax, maxBuffer: outputBytesMax };
-      const child = execFile('kubectl', [...this.#scope, ...args], options, (error, stdout, stderr) => {
+      const child = execFile('kubectl', [...this.scope, ...args], options, (error, stdout, stderr) => {
+        this.#children.delete(child);
         if (error === null) return resolve(stdout);
         if (error.code === 'ENOENT') return reject(new CommandError('kubectl is not in the PATH; install it first'));
         const cause = error.killed ? `no response within ${callMsMax / 1000} s` : stderr.trim() || `${error.code}`;
         reject(new KubectlError(`kubectl ${args[0]}: ${cause}`));
       });
+      this.#children.add(child);
       // The exit status reports a kubectl that has ended before it read its input.
       child.stdin?.on('error', () => {}).end(input && JSON.stringify(input));
     });
@@ -61,19 +68,27 @@ export class Kubectl {
 
   /** Returns those of the requested objects that exist. */
   async get<T extends KubernetesObject>(...selection: string[]): Promise<T[]> {
-    const text = await this.call(['get', ...selection, '--ignore-not-found', '--output=json']);
-    if (text.trim() === '') return [];
-    const result: T | { items: T[] } = JSON.parse(text);
-    return 'items' in result ? result.items : [result];
+    return objectsIn(await this.call(['get', ...selection, '--ignore-not-found', '--output=json']));
+  }
+
+  /** Ends the calls in progress, which would otherwise keep changing the cluster after this process has ended. */
+  abort(): void {
+    for (const child of this.#children) child.kill();
   }
 
   /** Runs with the user's input and output, without a time limit, and returns the exit status. */
   attach(args: readonly string[]): Promise<number> {
     return new Promise((resolve, reject) => {
-      const child = spawn('kubectl', [...this.#scope, ...args], { stdio: 'inherit' });
+      const child = spawn('kubectl', [...this.scope, ...args], { stdio: 'inherit' });
       child.on('error', reject).on('close', (status) => resolve(status ?? 1));
     });
   }
+}
+
+export function objectsIn<T extends KubernetesObject>(output: string): T[] {
+  if (output.trim() === '') return [];
+  const result: T | { items: T[] } = JSON.parse(output);
+  return 'items' in result ? result.items : [result];
 }
 
 export function asKubectlError(error: unknown): KubectlError {

@@ -1,10 +1,12 @@
 import { CommandError } from '../command.ts';
-import type { Kubectl, KubernetesObject } from './kubectl.ts';
+import type { Kubectl, KubernetesObject, Metadata } from './kubectl.ts';
 
 /** In the order of a rollout. A role is also the name of the container. */
 export const roles = ['coordinator', 'broker'] as const;
 export type Role = (typeof roles)[number];
 export const setNames: readonly string[] = roles.map((role) => `naru-${role}`);
+/** The number of members in `coordinator.properties`. */
+export const usualCoordinators = 3;
 
 /** The init container that keeps a node from starting. */
 export const stoppedContainer = 'stopped';
@@ -23,11 +25,19 @@ interface PodSpec {
   readonly volumes?: readonly { readonly secret?: { readonly secretName: string } }[];
 }
 
+export interface Claim extends KubernetesObject {
+  readonly spec?: { readonly storageClassName?: string };
+}
+
 export interface StatefulSet extends KubernetesObject {
   readonly spec: {
     readonly replicas: number;
+    readonly ordinals?: { readonly start?: number };
+    readonly selector?: object;
+    readonly serviceName?: string;
+    readonly volumeClaimTemplates?: readonly Claim[];
     readonly updateStrategy?: { readonly type?: string };
-    readonly template: { readonly spec: PodSpec };
+    readonly template: { readonly metadata?: Partial<Metadata>; readonly spec: PodSpec };
   };
   readonly status?: {
     readonly observedGeneration?: number;
@@ -89,23 +99,38 @@ export interface NodeSet {
 /** A node that exits once or twice may only have been waiting for another node. */
 const crashLoopRestarts = 2;
 
-/** Returns an empty list before the installation. */
-export async function findNodeSets(kubectl: Kubectl): Promise<NodeSet[]> {
+export function isNodeSet(object: KubernetesObject): object is StatefulSet {
+  return object.kind === 'StatefulSet' && setNames.includes(object.metadata.name);
+}
+
+export function idOf({ name }: { readonly name: string }): number {
+  return Number(name.split('-').at(-1));
+}
+
+/** Returns an empty list before the installation. A `planned` set stands for one that was deleted without its pods. */
+export async function findNodeSets(kubectl: Kubectl, planned: readonly StatefulSet[] = []): Promise<NodeSet[]> {
   const objects = await kubectl.get('statefulsets,pods', '--selector=app.kubernetes.io/name=naru');
   return roles.flatMap((role) => {
-    const set = objects.find(({ kind, metadata }) => kind === 'StatefulSet' && metadata.name === `naru-${role}`);
+    const isSet = ({ metadata }: StatefulSet): boolean => metadata.name === `naru-${role}`;
     const isOwn = new RegExp(`^naru-${role}-\\d+$`);
     const pods = objects.filter(({ kind, metadata }) => kind === 'Pod' && isOwn.test(metadata.name));
-    return set === undefined ? [] : [nodeSetOf(role, set as StatefulSet, pods as Pod[])];
+    const replicas = Math.max(0, ...pods.map(({ metadata }) => (metadata.deletionTimestamp ? 0 : idOf(metadata))));
+    const adopters = replicas === 0 ? [] : planned.map((each) => ({ ...each, spec: { ...each.spec, replicas } }));
+    const set = [...objects.filter(isNodeSet), ...adopters].find(isSet);
+    return set === undefined ? [] : [nodeSetOf(role, set, pods as Pod[])];
   });
 }
 
-export async function readNodeSets(kubectl: Kubectl): Promise<NodeSet[]> {
+export async function readNodeSets(kubectl: Kubectl): Promise<[coordinators: NodeSet, brokers: NodeSet]> {
   const sets = await findNodeSets(kubectl);
-  if (sets.length === roles.length) return sets;
+  if (sets.length === roles.length) return sets as [NodeSet, NodeSet];
   throw new CommandError(
     `the namespace ${kubectl.namespace} lacks the StatefulSet ${setNames.join(' or ')}; check --namespace and --context`,
   );
+}
+
+export async function readNodeSet(kubectl: Kubectl, role: Role): Promise<NodeSet> {
+  return (await readNodeSets(kubectl))[roles.indexOf(role)] as NodeSet;
 }
 
 export function nodeNamed(sets: readonly NodeSet[], name: string): Node {

@@ -1,29 +1,37 @@
 import type { RestartCheck } from '../local-cluster/rolling-restart.ts';
-import type { Kubectl } from './kubectl.ts';
+import type { Kubectl, KubectlError } from './kubectl.ts';
 import type { Node, NodeSet } from './nodes.ts';
 
 /** Returns the response of `/v1/can-restart`, or the reason why there is none. */
 export type AskNode = (node: Node) => Promise<RestartCheck | string>;
 
-/** Runs in the pod, because NetworkPolicies close the HTTP port, and only the broker's token reveals the reasons. */
+const prelude = `
+const url = 'http://127.0.0.1:' + process.argv[1];
+const fail = (text) => { console.error(text); process.exit(1); };
+setTimeout(fail, 15000, 'no response on the HTTP port').unref();`;
+
+/** Runs a script with the `url` of a node's HTTP port in the node's pod, because NetworkPolicies close that port. */
+export function runScript(kubectl: Kubectl, { name, role, pod }: Node, code: string): Promise<string | KubectlError> {
+  const ports = pod?.spec.containers.find((each) => each.name === role)?.ports;
+  const port = ports?.find((each) => each.name === 'http')?.containerPort;
+  return kubectl.attempt(['exec', name, '-c', role, '--', 'node', '-e', prelude + code, `${port}`]);
+}
+
+/** Only the broker's token reveals the reasons. */
 const script = `
 const file = process.env.ADMIN_TOKEN_FILE ?? '/data/broker/admin.token';
 const headers = fs.existsSync(file) ? { authorization: 'Bearer ' + fs.readFileSync(file, 'utf8').trim() } : {};
-const fail = (text) => { console.error(text); process.exit(1); };
-setTimeout(fail, 15000, 'no response on the HTTP port').unref();
-http.get('http://127.0.0.1:' + process.argv[1] + '/v1/can-restart', { headers }, (reply) => reply.pipe(process.stdout))
+http.get(url + '/v1/can-restart', { headers }, (reply) => reply.pipe(process.stdout))
   .on('error', (error) => fail(error.message));`;
 
 export function askInPod(kubectl: Kubectl): AskNode {
-  return async ({ name, role, pod }) => {
-    const ports = pod?.spec.containers.find((each) => each.name === role)?.ports;
-    const port = ports?.find((each) => each.name === 'http')?.containerPort;
-    const output = await kubectl.attempt(['exec', name, '-c', role, '--', 'node', '-e', script, `${port}`]);
+  return async (node) => {
+    const output = await runScript(kubectl, node, script);
     try {
       if (typeof output !== 'string') throw output;
       return JSON.parse(output);
     } catch (error) {
-      return `${name} does not respond: ${(error as Error).message.split('\n')[0]}`;
+      return `${node.name} does not respond: ${(error as Error).message.split('\n')[0]}`;
     }
   };
 }

@@ -1,7 +1,9 @@
-import { parseAllDocuments } from 'yaml';
 import { CommandError } from '../command.ts';
-import { isApplyJob, runApplyJob } from './apply-job.ts';
+import { remark } from '../flags.ts';
+import { naruCommand, whileInterruptible } from './advice.ts';
+import { dueKustomization, followApplyJob, isApplyJob, runApplyJob } from './apply-job.ts';
 import type { Kubectl, KubernetesObject } from './kubectl.ts';
+import { applyManifests, render, tryManifests } from './manifests.ts';
 import { nextStep } from './next-step.ts';
 import {
   crashError,
@@ -9,60 +11,135 @@ import {
   evictPod,
   findNodeSets,
   idleGraceSeconds,
+  isNodeSet,
   type NodeSet,
+  type Role,
   readNodeSets,
   type StatefulSet,
-  setNames,
 } from './nodes.ts';
+import { checkSecrets, checkStorage } from './prerequisites.ts';
 import { askInPod } from './restart-check.ts';
+import { checkBrokerCount, checkCoordinatorCount, removeBrokers } from './scaling.ts';
 import { clearTemplates } from './stopped-nodes.ts';
-import { pause, paused, resume } from './update-strategy.ts';
+import { pause, resume } from './update-strategy.ts';
+import { awaitPartitions, serviceTrouble } from './verification.ts';
 import { report, type Target, waitUntil } from './waiting.ts';
+
+const restartedAt = 'kubectl.kubernetes.io/restartedAt';
+
+interface Plan {
+  /** Empty without a kustomization. */
+  readonly objects: readonly KubernetesObject[];
+  readonly before: readonly NodeSet[];
+  readonly brokerCount: number;
+  readonly restartsAll: boolean;
+}
+
+/** What the user is told if the command ends now. */
+interface Progress {
+  state: string;
+  /** The command that finishes the work. */
+  command: string;
+}
 
 /**
  * Applies a kustomization, and replaces the outdated pods one at a time. A StatefulSet cannot do that safely: it
  * ignores disruption budgets, unready pods with lower ordinals, and replicas that are not in sync.
  */
 export async function rollOut(target: Target, directory: string | undefined, restartsAll: boolean): Promise<void> {
-  const { kubectl } = target;
-  const objects = directory === undefined ? [] : await render(kubectl, directory);
-  const before = await findNodeSets(kubectl);
-  const stopped = before.flatMap(({ nodes }) => nodes).find(({ state }) => state === 'stopped');
-  if (stopped !== undefined)
-    throw new CommandError(`${stopped.description}; run 'naru kubernetes start ${stopped.name}' first`);
-  await clearTemplates(kubectl, before);
-  if (directory !== undefined) await apply(kubectl, objects);
-  const restart = { metadata: { annotations: { 'kubectl.kubernetes.io/restartedAt': new Date().toISOString() } } };
-  for (const { set } of await readNodeSets(kubectl)) await pause(kubectl, set, restartsAll ? restart : {});
-  await replacePods(target, before).catch((cause: Error) => {
-    const advice = "The rollout is paused. Remove the cause, and run 'naru kubernetes rollout' again.";
-    throw new CommandError(`${cause.message}\n${advice}`, { cause });
+  const progress: Progress = { state: 'Nothing was changed.', command: target.again() };
+  const work = async (): Promise<void> =>
+    execute(target, await check(target.kubectl, directory, restartsAll), progress);
+  const advice = (): string => `${progress.state} To continue, run:${progress.command}`;
+  await whileInterruptible(target.kubectl, advice, work).catch((cause: Error) => {
+    throw new CommandError(`${cause.message}\n${advice()}`, { cause });
   });
+}
+
+/** Compares the request with the running cluster, and changes nothing. */
+async function check(kubectl: Kubectl, directory: string | undefined, restartsAll: boolean): Promise<Plan> {
+  const objects = directory === undefined ? [] : await render(kubectl, directory);
+  const before = await (directory === undefined
+    ? readNodeSets(kubectl)
+    : findNodeSets(kubectl, objects.filter(isNodeSet)));
+  const stopped = before.flatMap(({ nodes }) => nodes).filter(({ state }) => state === 'stopped');
+  if (stopped.length > 0) {
+    const start = naruCommand(kubectl, 'start', ...stopped.map(({ name }) => name));
+    throw new CommandError(`${stopped.map(({ description }) => description).join('; ')}. First run:${start}`);
+  }
+  const wanted = directory === undefined ? before.map(({ set }) => set) : await tryManifests(kubectl, objects, before);
+  const setOf = (role: Role): StatefulSet =>
+    wanted.find(({ metadata }) => metadata.name === `naru-${role}`) as StatefulSet;
+  const brokerCount = setOf('broker').spec.replicas;
+  // A cluster that is shut down as a whole keeps all replicas and voters on its volumes.
+  const isShutdown = wanted.every(({ spec }) => spec.replicas === 0);
+  for (const running of isShutdown ? [] : before) {
+    const checkCount = running.role === 'broker' ? checkBrokerCount : checkCoordinatorCount;
+    await checkCount(kubectl, running, setOf(running.role).spec.replicas);
+  }
+  if (before.length === 0) await checkStorage(kubectl, objects, wanted);
+  await checkSecrets(kubectl, objects, setOf('broker'));
+  return { objects, before, brokerCount, restartsAll };
+}
+
+async function execute(target: Target, plan: Plan, progress: Progress): Promise<void> {
+  const { kubectl } = target;
+  const { objects, before } = plan;
+  progress.state = 'The changes may be applied in part.';
+  await change(target, plan);
+  const requested = await readNodeSets(kubectl);
+  const [, brokers] = requested;
+  const job = objects.find(isApplyJob);
+  const dueJob = job === undefined ? '' : ' The Job naru-apply is still due.';
+  // The templates now say which pods have yet to restart.
+  progress.command = target.again({ restart: false });
+  progress.state = `The rollout is paused.${dueJob}`;
+  await replacePods(target, before);
+  const checkUnchanged = async (): Promise<void> => {
+    if (requestIn(plan, await readNodeSets(kubectl)) === requestIn(plan, requested)) return;
+    Object.assign(progress, { state: 'The pods may differ from the request.', command: target.again() });
+    throw new CommandError('someone else, or a tool such as Argo CD, has changed the StatefulSets during the rollout');
+  };
+  await checkUnchanged();
+  if (plan.brokerCount === 0) return report(`All brokers are shut down.${dueJob}`);
+
+  // The Job comes before the partitions, because its settings may be what they need.
+  progress.state = `The pods are up to date.${dueJob}`;
+  const due = dueKustomization(brokers.set);
+  if (job !== undefined) await runApplyJob(target, job, brokers.set);
+  else if (objects.length === 0 && due !== undefined) {
+    progress.command = naruCommand(kubectl, 'rollout', due);
+    throw new CommandError(`the Job naru-apply of ${due} is still due, so topics, users and ACLs may be missing`);
+  } else if (objects.length === 0) await followApplyJob(target);
+
+  progress.state = 'All changes are applied, but the cluster is not verified.';
+  // A new cluster had no quorum with which the count could be compared.
+  if (before.length === 0)
+    await checkCoordinatorCount(kubectl, (await readNodeSets(kubectl))[0], requested[0].set.spec.replicas);
+  await awaitPartitions(target);
+  // The users of the services can be created only after the installation.
+  if (before.length > 0) await waitUntil(target, () => serviceTrouble(kubectl, objects));
+  else await serviceTrouble(kubectl, objects).then((trouble) => trouble && remark(`So far, ${trouble}.`));
+  await checkUnchanged();
   report('All coordinators and brokers are up to date and ready.');
-  for (const job of objects.filter(isApplyJob)) await runApplyJob(target, job);
 }
 
-function isNodeSet(object: KubernetesObject): object is StatefulSet {
-  return object.kind === 'StatefulSet' && setNames.includes(object.metadata.name);
+async function change(target: Target, { objects, before, brokerCount, restartsAll }: Plan): Promise<void> {
+  const { kubectl } = target;
+  await clearTemplates(kubectl, before);
+  // A StatefulSet that was deleted without its pods cannot be scaled.
+  const brokers = before.find(({ role, set }) => role === 'broker' && set.metadata.uid !== undefined);
+  if (brokers !== undefined && brokerCount > 0) await removeBrokers(target, brokers, brokerCount);
+  if (objects.length > 0) await applyManifests(kubectl, objects);
+  const restart = { metadata: { annotations: { [restartedAt]: new Date().toISOString() } } };
+  for (const { set } of await readNodeSets(kubectl)) await pause(kubectl, set, restartsAll ? restart : {});
 }
 
-async function render(kubectl: Kubectl, directory: string): Promise<KubernetesObject[]> {
-  const documents = parseAllDocuments(await kubectl.call(['kustomize', directory]));
-  const objects: KubernetesObject[] = documents.map((document) => document.toJS());
-  if (objects.filter(isNodeSet).length === setNames.length) return objects;
-  throw new CommandError(
-    `${directory} lacks the StatefulSet ${setNames.join(' or ')}; name the kustomization of a cluster, or use 'kubectl apply -k'`,
-  );
-}
-
-async function apply(kubectl: Kubectl, objects: readonly KubernetesObject[]): Promise<void> {
-  const items = objects.filter((each) => !isApplyJob(each)).map((each) => (isNodeSet(each) ? paused(each) : each));
-  const list = { apiVersion: 'v1', kind: 'List', items };
-  // kubectl continues after a rejected object. A dry run fails in a namespace that the same list would create.
-  const isCheckable = !objects.some(({ kind }) => kind === 'Namespace');
-  const check = isCheckable ? await kubectl.attempt(['apply', '--dry-run=server', '-f', '-'], list) : '';
-  if (typeof check !== 'string') throw new CommandError(`${check.message}\nNothing was changed.`);
-  report((await kubectl.call(['apply', '-f', '-'], list)).trimEnd());
+/** The part of the StatefulSets that this command has asked for. */
+function requestIn({ objects, restartsAll }: Plan, sets: readonly NodeSet[]): string {
+  const specs = sets.map(({ set }) => set.spec);
+  if (objects.length > 0) return JSON.stringify(specs.map(({ replicas, template }) => [replicas, template]));
+  return restartsAll ? specs.map(({ template }) => template.metadata?.annotations?.[restartedAt]).join() : '';
 }
 
 /** The time limit applies to each pod. */

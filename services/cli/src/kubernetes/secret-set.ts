@@ -1,22 +1,18 @@
 import type { Kubectl, KubernetesObject } from './kubectl.ts';
 import { report } from './waiting.ts';
 
-interface Secret extends KubernetesObject {
-  readonly data?: Readonly<Record<string, string>>;
-}
-
 /** Some Secrets of a namespace, as they were when the command began. */
 export class SecretSet {
   readonly #kubectl: Kubectl;
-  readonly #secrets: ReadonlyMap<string, Secret>;
+  readonly #secrets: ReadonlyMap<string, KubernetesObject>;
 
-  private constructor(kubectl: Kubectl, secrets: readonly Secret[]) {
+  private constructor(kubectl: Kubectl, secrets: readonly KubernetesObject[]) {
     this.#kubectl = kubectl;
     this.#secrets = new Map(secrets.map((secret) => [secret.metadata.name, secret]));
   }
 
   static async read(kubectl: Kubectl, names: readonly string[]): Promise<SecretSet> {
-    return new SecretSet(kubectl, await kubectl.get<Secret>('secrets', ...names));
+    return new SecretSet(kubectl, await kubectl.get('secrets', ...names));
   }
 
   keysOf(name: string): string[] {

@@ -5,7 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { CertificateDirectory } from '../certificates/directory.ts';
-import type { Kubectl } from './kubectl.ts';
+import { command } from '../commands/kubernetes.ts';
+import type { Owner } from './directory-owner.ts';
+import { Kubectl } from './kubectl.ts';
 import { type SecretOptions, updateSecrets } from './secrets.ts';
 
 // The deployment tests use a real API server. This one keeps the Secrets in a map, and can fail between two writes.
@@ -15,10 +17,22 @@ let stored: Record<string, Record<string, string>>;
 let workloads: object[];
 let writesLeft: number;
 let output: string;
+let place: Owner;
+
+const staging: Owner = { namespace: 'staging', cluster: 'one', server: 'https://one' };
+const elsewhere: Owner[] = [
+  { ...staging, namespace: 'production' },
+  { ...staging, cluster: 'two' },
+  { ...staging, cluster: '', server: 'https://two' },
+];
 
 const kubectl = {
-  namespace: 'staging',
-  attempt: async () => 'namespace/staging',
+  get namespace() {
+    return place.namespace;
+  },
+  scope: ['-n', 'any'],
+  attempt: async ([verb, , name]: string[]) =>
+    verb === 'config' ? place.server : name === 'kube-system' ? place.cluster : 'exists',
   get: async (kind: string) =>
     kind === 'secrets' ? Object.entries(stored).map(([name, data]) => ({ metadata: { name }, data })) : workloads,
   call: async (_: string[], { metadata, data }: { metadata: { name: string }; data: Record<string, string> }) => {
@@ -30,6 +44,9 @@ const kubectl = {
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'naru-secrets-'));
   [stored, workloads, writesLeft, output] = [{}, [], -1, ''];
+  place = staging;
+  process.chdir(folder);
+  vi.spyOn(Kubectl, 'open').mockResolvedValue(kubectl);
   for (const stream of [process.stdout, process.stderr])
     vi.spyOn(stream, 'write').mockImplementation((text) => {
       output += text;
@@ -39,6 +56,7 @@ beforeEach(() => {
 afterEach(() => {
   vi.restoreAllMocks();
   vi.useRealTimers();
+  process.chdir(import.meta.dirname);
   rmSync(folder, { recursive: true });
 });
 
@@ -50,6 +68,8 @@ function run(checkout: string, options: Partial<SecretOptions> = {}): Promise<vo
     brokers: 3,
     domains: [],
     users: [],
+    reuses: false,
+    again: () => '',
     ...flags,
     ...options,
   });
@@ -194,4 +214,93 @@ test("a damaged entry is repaired, and the key of the user's own CA is not store
     expect(entry(brokers, 'naru-broker-2.pem')).toBe(whole);
   }
   expect(stored).not.toHaveProperty('naru-ca');
+});
+
+const secrets = (...flags: string[]): Promise<number> => command.run(['-n', 'any', 'secrets', ...flags]);
+const storedValues = (): string[] => Object.values(stored).flatMap((data) => Object.values(data));
+
+/** Expects a refusal that changes no Secret, and runs the commands that it advises. */
+async function followRefusal(flags: readonly string[], reason: string): Promise<void> {
+  const before = stored;
+  output = '';
+  await secrets(...flags).then(
+    () => expect.unreachable(),
+    (error: Error) => {
+      output += error.message;
+    },
+  );
+  expect(output).toContain(reason);
+  expect(stored).toBe(before);
+  for (const line of output.match(/^ {2}.*/gm) ?? expect.unreachable()) {
+    const [program, , ...words] = line.trim().split(' ');
+    if (program === 'naru') await command.run(words);
+    else stored = without(/delete secret (.*)/.exec(line)?.[1] ?? '');
+  }
+}
+
+const directories = [true, false].flatMap((hasOwner) =>
+  [[], ['--without-certificates']].map((flags) => ({ hasOwner, flags: ['--user=shop', ...flags] })),
+);
+
+test.each(directories)('no other cluster receives a secret without --reuse: %j', async ({ hasOwner, flags }) => {
+  await secrets(...flags);
+  const [original, known] = [stored, storedValues()];
+  if (!hasOwner) rmSync('certificates/owner.json');
+  for (place of elsewhere) {
+    stored = {};
+    await followRefusal(flags, '--reuse');
+    await followRefusal(flags, '--reuse');
+    expect(Object.keys(stored)).toEqual(Object.keys(original));
+    expect(storedValues().filter((value) => known.includes(value))).toEqual([]);
+    known.push(...storedValues());
+  }
+  [stored, place] = [original, { ...staging, server: 'https://tunnel' }];
+  await secrets(...flags, '--user=billing');
+  [stored, place] = [{}, { ...staging, namespace: 'restored' }];
+  await secrets(...flags, '--reuse');
+  for (const name of ['naru-admin', 'naru-users', 'naru-ca']) expect(stored[name]).toEqual(original[name]);
+  await secrets(...flags, '--user=new');
+});
+
+test.each([true, false])(
+  'clusters that share a directory renew, and share nothing more (owner: %s)',
+  async (hasOwner) => {
+    await secrets('--local-ca-key');
+    const original = stored;
+    [stored, place] = [{}, { ...staging, namespace: 'production' }];
+    await secrets('--local-ca-key', '--reuse', '--user=shop');
+    const password = entry('naru-users', 'shop');
+    if (!hasOwner) rmSync('certificates/owner.json');
+    [stored, place] = [original, staging];
+    const { fingerprint } = certificate(1);
+    await secrets('--local-ca-key', '--renew');
+    expect(certificate(1).fingerprint).not.toBe(fingerprint);
+    expect(output).toContain('shares passwords or keys with the namespace production');
+    await followRefusal(['--user=shop'], '--reuse');
+    expect([password, '']).not.toContain(entry('naru-users', 'shop'));
+  },
+);
+
+test('a directory with passwords that the user has chosen is accepted', async () => {
+  mkdirSync('certificates');
+  writeFileSync('certificates/password', 'chosen');
+  await secrets();
+  expect(entry('naru-admin', 'password')).toBe('chosen');
+});
+
+test('the advice of every other refusal works', async () => {
+  await followRefusal(['--user=admin', '--user=shop'], 'lock out');
+  expect(Object.keys(stored['naru-users'] ?? {})).toEqual(['shop']);
+  const authority = entry(brokers, 'ca.pem');
+  await new CertificateDirectory('foreign', 730).update([]);
+  await followRefusal(['--dir=foreign', '--renew'], 'is not the CA');
+  stored[brokers] = { ...stored[brokers], 'ca.pem': btoa('text') };
+  await followRefusal([], 'is not a certificate');
+  expectTrustedBy(authority);
+  stored = without('naru-ca');
+  await followRefusal(['--dir=keyless', '--renew'], 'No certificate can be issued');
+  runBrokers(3);
+  stored = {};
+  await followRefusal(['--dir=empty'], 'the cluster is running');
+  expectTrustedBy(entry('naru-ca', 'ca.pem'));
 });

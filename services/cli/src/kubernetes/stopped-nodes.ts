@@ -11,6 +11,7 @@ import {
   type NodeSet,
   nodeNamed,
   type Role,
+  readNodeSet,
   readNodeSets,
   stoppedContainer,
 } from './nodes.ts';
@@ -57,10 +58,6 @@ async function refuseUnsafeStop(target: Target, role: Role, names: readonly stri
     if (set.nodes.every(isServing)) return `${verdict} (--force does not wait)`;
     throw refusal(verdict);
   });
-}
-
-async function readNodeSet(kubectl: Kubectl, role: Role): Promise<NodeSet> {
-  return (await readNodeSets(kubectl)).find((each) => each.role === role) as NodeSet;
 }
 
 function isServing({ state }: Node): boolean {

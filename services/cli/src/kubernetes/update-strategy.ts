@@ -32,6 +32,9 @@ export async function resume(kubectl: Kubectl, set: StatefulSet): Promise<void> 
   await patch(kubectl, set, { metadata, spec: { updateStrategy: JSON.parse(strategy) } });
 }
 
-async function patch(kubectl: Kubectl, { metadata }: StatefulSet, change: object): Promise<void> {
-  await kubectl.call(['patch', 'statefulset', metadata.name, `--patch=${JSON.stringify(change)}`]);
+/** Flux reverts the fields that kubectl has set, unless they have this manager. */
+const manager = '--field-manager=flux-client-side-apply';
+
+export async function patch(kubectl: Kubectl, { metadata }: StatefulSet, change: object): Promise<void> {
+  await kubectl.call(['patch', 'statefulset', metadata.name, manager, `--patch=${JSON.stringify(change)}`]);
 }

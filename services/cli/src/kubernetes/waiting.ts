@@ -1,12 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../command.ts';
 import { remark } from '../flags.ts';
+import type { Again } from './advice.ts';
 import { asKubectlError, type Kubectl } from './kubectl.ts';
 
 /** The namespace on which a command works, and how long the command waits for one step. */
 export interface Target {
   readonly kubectl: Kubectl;
   readonly timeoutMs: number;
+  readonly again: Again;
 }
 
 const pollMs = 2_000;
