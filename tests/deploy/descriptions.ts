@@ -10,6 +10,10 @@ export const descriptions: Descriptions = {
   'kubernetes-lifecycle':
     'An upgrade from 0.6.0, a lost machine, full volumes, a renewal, and a copy through an export',
   'kubernetes-rollout': 'Rollouts with a wrong setting, an interruption, a new volume, and kubectl apply',
+  'kubernetes-scaling': 'From five brokers to three as the refusals advise, and other counts of coordinators',
+  'kubernetes-resume': 'Refused, failed and interrupted rollouts, which their advice completes',
+  'kubernetes-gitops': 'Manifests that another tool applies or reverts, a shutdown, and a file of 2,000 topics',
+  'kubernetes-sharing': 'A cluster of 0.7.0 with the Secrets of another and a locked-out admin, and its repair',
   'kubernetes-secrets': 'A renewal with a fourth broker, a foreign CA, and the replacement of the CA and the passwords',
   'kubernetes-recovery': 'Stopped nodes, new clients without a majority, and the three recoveries of the coordinators',
   'kubernetes-restore': 'A backup to SeaweedFS, and its restore onto empty volumes',

@@ -5,15 +5,19 @@ import { partOf } from './harness/scenario.ts';
 import { kustomizations, type Manifest, render, renderOwn, stepsToTls } from './manifests.ts';
 import { rules } from './rules.ts';
 import { accepted } from './scenarios/accepted.ts';
+import { gitops } from './scenarios/gitops.ts';
 import { install } from './scenarios/install.ts';
 import { laptop } from './scenarios/laptop.ts';
 import { lifecycle } from './scenarios/lifecycle.ts';
 import { memory } from './scenarios/memory.ts';
 import { recovery } from './scenarios/recovery.ts';
 import { restore } from './scenarios/restore.ts';
+import { resume } from './scenarios/resume.ts';
 import { rollout } from './scenarios/rollout.ts';
+import { scaling } from './scenarios/scaling.ts';
 import { secrets } from './scenarios/secrets.ts';
 import { services } from './scenarios/services.ts';
+import { sharing } from './scenarios/sharing.ts';
 import { toTls } from './scenarios/to-tls.ts';
 import { schemaProblems } from './schemas.ts';
 
@@ -23,7 +27,11 @@ export const scenarioParts: readonly Part[] = [
   accepted,
   lifecycle,
   rollout,
+  scaling,
   secrets,
+  sharing,
+  resume,
+  gitops,
   recovery,
   restore,
   memory,

@@ -75,6 +75,13 @@ export class Operator {
     return stdout;
   }
 
+  /** Runs the commands that a message advises. */
+  paste(message: string): Promise<string> {
+    const commands = message.match(/^ {2}(naru|kubectl) .*/gm);
+    if (commands === null) throw new Error(`there is no command in: ${message}`);
+    return this.run(commands.join('\n'));
+  }
+
   kubectl(line: string): Promise<string> {
     return this.run(`kubectl -n ${namespace} ${line}`);
   }

@@ -35,6 +35,7 @@ export class PodHistory {
   readonly killedForMemory = new Set<string>();
   /** Kubernetes keeps the last status of the containers on a crashed machine. */
   readonly crashedMachines = new Set<string>();
+  readonly #retired = new Set<string>();
   readonly #pods = new Map<string, Pod>();
   /** The last process of each pod that has been ready. */
   readonly #readyProcesses = new Map<string, string>();
@@ -45,12 +46,18 @@ export class PodHistory {
     if (type === 'DELETED') this.#pods.delete(name);
     else this.#pods.set(name, pod);
     if (containerStatuses[0]?.ready) this.#readyProcesses.set(name, this.processOf(name));
+    if (type === 'DELETED' && this.#retired.delete(name)) this.#readyProcesses.delete(name);
     const states = [...containerStatuses, ...initContainerStatuses].flatMap((each) => [each.state, each.lastState]);
     if (states.some((state) => state?.terminated?.reason === 'OOMKilled')) this.killedForMemory.add(name);
     for (const prefix of ['naru-broker-', 'naru-coordinator-']) {
       const down = [...this.#readyProcesses.keys()].filter((each) => each.startsWith(prefix) && !this.isUp(each));
       if (down.length > 1) this.outages.add(down.sort().join(' and '));
     }
+  }
+
+  /** A pod that is removed on purpose counts as down only until it is gone. */
+  retire(name: string): void {
+    this.#retired.add(name);
   }
 
   /** A pod is up from when its process is first ready until the process ends or the deletion of the pod begins. */

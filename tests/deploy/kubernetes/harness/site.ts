@@ -99,9 +99,21 @@ export class Site {
     this.results.check(what, [...faults].length === 0, [...faults].join('; '));
   }
 
-  async checkFailure(what: string, script: string, message: RegExp): Promise<void> {
+  /** Returns the output. */
+  async checkFailure(what: string, script: string | Program, message: RegExp): Promise<string> {
     const { child, output } = await this.operator.attempt(script);
     this.results.check(what, child.exitCode === 1 && message.test(output), `status ${child.exitCode}: ${output}`);
+    return output;
+  }
+
+  /** Like `checkFailure`, for a command that must change nothing. */
+  async checkRefusal(what: string, script: string, message: RegExp): Promise<string> {
+    const fields = '{.metadata.name} {.metadata.annotations} {.spec} {.data}';
+    const digest = `get statefulsets,configmaps,secrets -o 'jsonpath={range .items[*]}${fields}{end}' | sha256sum`;
+    const before = await this.operator.kubectl(digest);
+    const output = await this.checkFailure(what, script, message);
+    this.results.check(`${what}, and nothing has changed`, (await this.operator.kubectl(digest)) === before);
+    return output;
   }
 
   checkHistory(): void {

@@ -4,8 +4,9 @@ const installation = 'docs/operations/kubernetes.md';
 const secrets = 'docs/operations/kubernetes-secrets.md';
 const clients = 'docs/operations/kubernetes-clients.md';
 const recovery = 'docs/operations/kubernetes-recovery.md';
+const gitops = 'docs/operations/kubernetes-gitops.md';
 const services = 'docs/connect/deployment.md';
-export const kubernetesPages: readonly string[] = [installation, secrets, clients, recovery];
+export const kubernetesPages: readonly string[] = [installation, secrets, clients, recovery, gitops];
 
 /** The code blocks that the scenarios follow. Each pattern matches one block of its page. */
 export const steps = {
@@ -20,11 +21,18 @@ export const steps = {
   restart: [installation, /--restart/],
   fourthCertificate: [installation, /--brokers 4/],
   fourBrokers: [installation, /^replicas:/],
+  nameClass: [installation, /storageClassName/],
+  classOfEks: [installation, /^# gp3/],
   uninstall: [installation, /cluster-stops/],
   listClaims: [installation, /get pvc/],
   deleteClaims: [installation, /delete pvc/],
   renew: [secrets, /--renew/],
-  replaceAuthority: [secrets, /--replace-ca/],
+  replaceAuthority: [secrets, /secrets --replace-ca/],
+  findShared: [secrets, /sha256/],
+  replaceShared: [secrets, /delete secret/],
+  manualRollout: [gitops, /manual-rollout/],
+  rolloutAfterSync: [gitops, /" rollout/],
+  keepJob: [gitops, /ttlSeconds/],
   shopSettings: [clients, /^cat >/],
   laptopComponent: [clients, /components\/port-forward/],
   forwardBrokers: [clients, /port-forward naru-broker/],

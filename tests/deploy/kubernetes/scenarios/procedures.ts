@@ -2,8 +2,9 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parse, stringify } from 'yaml';
 import { asShop } from '../harness/client-pod.ts';
-import { namespace, Operator } from '../harness/operator.ts';
+import { kustomizationFile, namespace, Operator } from '../harness/operator.ts';
 import { allNodes, brokers } from '../harness/pod-history.ts';
 import type { Site } from '../harness/site.ts';
 import { blockOf } from '../harness/steps.ts';
@@ -11,6 +12,23 @@ import { blockOf } from '../harness/steps.ts';
 /** The rollout of the manual, with a time limit that lets a test see it give up. */
 export function impatientRollout(): string {
   return `${blockOf('rollout').code.trim()} --timeout 20s`;
+}
+
+export async function checkTopic(site: Site, what: string, topic: string): Promise<void> {
+  site.checkText(what, await site.operator.follow('listTopics'), new RegExp(`^${topic}$`, 'm'));
+}
+
+export function addTopic({ operator }: Site, topic: string): void {
+  operator.edit('my-cluster/cluster.yaml', { 'topics:': `topics:\n  - name: ${topic}` });
+}
+
+/** Sets the counts of pods in the kustomization. */
+export function setCounts({ operator }: Site, broker: number, coordinator = 3): void {
+  const replicas = Object.entries({ broker, coordinator }).map(([role, count]) => ({ name: `naru-${role}`, count }));
+  operator.write(
+    kustomizationFile,
+    stringify({ ...parse(operator.read(kustomizationFile)), replicas }, { lineWidth: 0 }),
+  );
 }
 
 /** A machine without the client, and with a broker that a StatefulSet would not restart first. */

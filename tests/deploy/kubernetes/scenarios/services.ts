@@ -30,8 +30,6 @@ export const services: Scenario = {
     await operator.follow('serviceComponents', { '/naru-connect:': '/naru:' });
     operator.addComponents('metrics-token');
     await operator.follow('rollout');
-    for (const name of ['statefulset/naru-connect', 'deployment/naru-schema-registry'])
-      await operator.kubectl(`rollout status ${name}`);
     await checkServices(site);
   },
 };
