@@ -40,16 +40,27 @@ export function otherOwner(directory: string, self: Owner, secrets: SecretSet): 
     if (isSame) return namespace === self.namespace ? undefined : `the namespace ${namespace}`;
     return `the namespace ${namespace} of another Kubernetes cluster (${server})`;
   }
-  // Releases up to 0.7.0 recorded no owner, but a broker's certificate names every namespace that has received it.
-  const isOwnAuthority = ownAuthorityIn(directory) !== undefined;
-  const hosts = isOwnAuthority ? hostsOf(readCertificates(join(directory, 'naru-broker-1.pem'))[0]) : [];
-  const other = hosts
-    .flatMap((host) => /^naru\.([^.]+)\.svc$/.exec(host)?.[1] ?? [])
-    .find((name) => name !== self.namespace);
+  const namespaces = formerNamespaces(directory);
+  const other = namespaces.find((name) => name !== self.namespace);
   if (other !== undefined) return `the namespace ${other}`;
   const has = (file: string): boolean => existsSync(join(directory, file));
-  const wasUsed = has(ownerFile) || (has('password') && (has('token') || hosts.length > 0));
+  const wasUsed = has(ownerFile) || (has('password') && (has('token') || namespaces.length > 0));
   return wasUsed && !isInstalled(directory, secrets) ? 'another installation' : undefined;
+}
+
+/** Keeps the evidence that a directory without an owner is shared, because a renewal replaces the certificates. */
+export function recordSharing(directory: string): void {
+  if (readOwner(directory) === undefined)
+    writeAtomically(join(directory, ownerFile), `${JSON.stringify({ sharedBy: formerNamespaces(directory) })}\n`);
+}
+
+/** Releases up to 0.7.0 recorded no owner, but a broker's certificate names every namespace that has received it. */
+function formerNamespaces(directory: string): string[] {
+  const { sharedBy } = readRecord(directory);
+  if (Array.isArray(sharedBy)) return sharedBy;
+  if (ownAuthorityIn(directory) === undefined) return [];
+  const hosts = hostsOf(readCertificates(join(directory, 'naru-broker-1.pem'))[0]);
+  return hosts.flatMap((host) => /^naru\.([^.]+)\.svc$/.exec(host)?.[1] ?? []);
 }
 
 /** Whether the namespace has already received its Secrets from this directory. */
@@ -79,10 +90,14 @@ function ownAuthorityIn(directory: string): X509Certificate | undefined {
 }
 
 function readOwner(directory: string): Owner | undefined {
+  const record = readRecord(directory);
+  return typeof record.namespace === 'string' ? (record as Owner) : undefined;
+}
+
+function readRecord(directory: string): Partial<Owner> & { readonly sharedBy?: unknown } {
   try {
-    const owner: Owner = JSON.parse(readFileSync(join(directory, ownerFile), 'utf8'));
-    return typeof owner.namespace === 'string' ? owner : undefined;
+    return { ...JSON.parse(readFileSync(join(directory, ownerFile), 'utf8')) };
   } catch {
-    return undefined;
+    return {};
   }
 }

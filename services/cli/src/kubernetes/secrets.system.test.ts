@@ -265,6 +265,8 @@ test.each(directories)('no other cluster receives a secret without --reuse: %j',
 test.each([true, false])(
   'clusters that share a directory renew, and share nothing more (owner: %s)',
   async (hasOwner) => {
+    // With equal dates, the stored certificates replace those that name both namespaces.
+    vi.useFakeTimers({ toFake: ['Date'] });
     await secrets('--local-ca-key');
     const original = stored;
     [stored, place] = [{}, { ...staging, namespace: 'production' }];

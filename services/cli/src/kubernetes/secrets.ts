@@ -7,7 +7,15 @@ import { CommandError } from '../command.ts';
 import { remark } from '../flags.ts';
 import { kubectlCommand, naruCommand } from './advice.ts';
 import { type CertificateOptions, certificateSecrets, prepareCertificates } from './certificate-secrets.ts';
-import { freeDirectory, isInstalled, otherOwner, ownerFile, ownerOf, recordOwner } from './directory-owner.ts';
+import {
+  freeDirectory,
+  isInstalled,
+  otherOwner,
+  ownerFile,
+  ownerOf,
+  recordOwner,
+  recordSharing,
+} from './directory-owner.ts';
 import type { Kubectl } from './kubectl.ts';
 import { findNodeSets } from './nodes.ts';
 import { SecretSet } from './secret-set.ts';
@@ -50,6 +58,7 @@ export async function updateSecrets(kubectl: Kubectl, options: SecretOptions): P
           `${self.namespace} replaces that cluster, as in a restore. Otherwise give it a directory of its own:${separately}`,
       );
     }
+    recordSharing(directory);
     remark(
       `WARNING: ${self.namespace} shares passwords or keys with ${other}. See docs/operations/kubernetes-secrets.md#shared-secrets`,
     );
