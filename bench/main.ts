@@ -27,6 +27,7 @@ import { benchDeadJobs } from './workloads/dead-jobs.ts';
 import { benchDisks } from './workloads/disks.ts';
 import { benchFailover } from './workloads/failover.ts';
 import { benchGroups } from './workloads/groups.ts';
+import { benchKafkaClients } from './workloads/kafka-clients.ts';
 import { benchLoad, comparisons, type LoadOptions } from './workloads/load.ts';
 import { benchMetrics } from './workloads/metrics.ts';
 import { benchNodeClients } from './workloads/node-clients.ts';
@@ -122,6 +123,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   failover: benchFailover,
   'bad-host': () => benchBadHost(loadOptions),
   'full-load': () => benchFullLoad(loadOptions, Number(values.minutes ?? 10)),
+  'kafka-clients': () => benchKafkaClients(values.cases),
   groups: benchGroups,
   partitions: () => benchManyPartitions(scale, !values['without-kafka']),
   aged: () => benchAged(scale, values),

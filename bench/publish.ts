@@ -8,6 +8,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { chartOf } from './chart.ts';
 import { headlinesOf, rowOf } from './headlines.ts';
+import { publishPauses } from './kafka-clients/recipe.ts';
 import { cellsOf, type Figure, footnotesOf, type Run } from './report.ts';
 
 const root = join(import.meta.dirname, '..');
@@ -54,6 +55,7 @@ function publish(name: string, run: Run): void {
   const release = run.version === undefined ? '' : ` with Naru ${run.version}`;
   const source = [`Measured${release} by \`${command}\` on ${machine}.`, ...footnotesOf(run.figures)].join('\n');
   replaceFigures(resultsPath, name, [source, markdownTable(cellsOf(resultsOf(run.figures), run.kafka))]);
+  if (name === 'kafka-clients') publishPauses(run.figures);
 }
 
 function publishHeadlines(): void {

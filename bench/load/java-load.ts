@@ -28,7 +28,7 @@ export class JavaLoad implements Load, AsyncDisposable {
     this.#answers = createInterface({ input: this.#program.child.stdout })[Symbol.asyncIterator]();
   }
 
-  async start(system: System, topic: string, workload: Workload): Promise<void> {
+  async start(system: Pick<System, 'clientSettings'>, topic: string, workload: Workload): Promise<void> {
     const { partitions, producers, rate, backlog, consumers, groups, jsonBytes, commitMs, lagMs, settings } = workload;
     const sizes = stringify({
       partitions,
