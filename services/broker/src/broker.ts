@@ -7,7 +7,6 @@ import {
   type Notice,
   silentLogger,
 } from '@naru/observability';
-import type { Rpc } from '@naru/rpc';
 import type { Address, Runtime } from '@naru/runtime';
 import type { ProcessLoad } from '@naru/service-process';
 import type { BrokerConfig } from './config/broker-config.ts';
@@ -15,7 +14,6 @@ import { DynamicConfig } from './config/dynamic-config.ts';
 import type { ConsoleParts } from './console/console-parts.ts';
 import type { Controller } from './controller/controller.ts';
 import type { GroupCoordinator } from './groups/coordinator/group-coordinator.ts';
-import type { DataDisks } from './log/directories/data-disks.ts';
 import { type Endpoint, formatEndpointUri } from './metadata/endpoint.ts';
 import type { MetadataPublisher } from './metadata/metadata-publisher.ts';
 import type { Member } from './metadata/partition-state.ts';
@@ -42,18 +40,17 @@ import { type Control, prepareController } from './start/controller.ts';
 import { coordinatorAccessOf } from './start/coordinator-runtime.ts';
 import { coordinateGroups } from './start/groups.ts';
 import { prepareActivity } from './start/history.ts';
-import { reportImpairments } from './start/impairments.ts';
 import { bindPorts } from './start/listeners.ts';
 import { renewLogEnds } from './start/log-end-reports.ts';
 import { openBudget, watchMemory } from './start/memory.ts';
 import { prepareMaintenance, readinessOf, restartCheckOf, shareReadiness } from './start/operations.ts';
 import { limitReplicaWait } from './start/replica-wait.ts';
-import { type Replication, replicate } from './start/replication.ts';
+import { replicate } from './start/replication.ts';
 import { createHandlers, type ServingParts, serve } from './start/requests.ts';
 import { RunningParts } from './start/running-parts.ts';
 import { coordinateSchedules } from './start/schedules.ts';
 import { leadShares } from './start/shares.ts';
-import { type ProbeHandler, watchSlowHosts } from './start/slow-hosts.ts';
+import { watchSlowHosts } from './start/slow-hosts.ts';
 import { openStorage, watchDisks } from './start/storage.ts';
 import { openListenerTls } from './start/tls.ts';
 import { coordinateTransactions, type TransactionParts } from './start/transactions.ts';
@@ -121,8 +118,8 @@ export async function createBroker(
   parts.started('conditions', () => health.conditions.close());
   const late = {};
   const checked = { ...runtime, clock: new CheckedClock(clock) };
-  const disk = watchDisks({ runtime: checked, config, health, parts, late });
-  const watched = { ...checked, disk: disk.disk };
+  const disks = watchDisks({ runtime: checked, config, health, parts, late });
+  const watched = { ...checked, disk: disks.disk };
   health.conditions.watch('clock-wrong', watched.clock);
   const dynamic = new DynamicConfig(config, logger);
   const context: BrokerContext = {
@@ -136,13 +133,14 @@ export async function createBroker(
     metrics,
     requests: new RequestMetrics(clock),
     load,
+    disks,
     health,
     failure: new Failure(),
     parts,
     late,
   };
   try {
-    return await start(context, disk, logThreshold);
+    return await start(context, logThreshold);
   } catch (error) {
     await parts.abandon();
     throw error;
@@ -150,7 +148,7 @@ export async function createBroker(
 }
 
 /** Creates the parts in the order in which a record passes through them. `RunningParts` defines the shutdown order. */
-async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogThreshold | undefined): Promise<Broker> {
+async function start(context: BrokerContext, logThreshold: LogThreshold | undefined): Promise<Broker> {
   const { config, logger, health, failure, audit } = context;
   const brokerId = config['broker.id'];
   const tls = openListenerTls(context);
@@ -159,15 +157,15 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   const http = await openHttpPort(context, links, logThreshold);
   const sessions = coordinatorSessions(context);
   const clusterId = await clusterIdOf(context, sessions);
-  observeResources(context, disk);
-  const logs = await openStorage(context, disk, { clusterId, sessions });
+  observeResources(context);
+  const logs = await openStorage(context, { clusterId, sessions });
   const { listeners, addresses, endpoints, logins } = await bindPorts(context, tls, links.gate);
 
   const cluster = prepareMembership(context, { sessions, clusterId, endpoints, logs });
   const interBrokerListener = config.listening.interBroker;
   const rpc = verifiedRpc(links.runtime, cluster.publisher, { clusterId, brokerId, interBrokerListener, logger });
   const replication = replicate(context, cluster, logs, rpc);
-  const probe = shareReadiness(context, cluster, replication, watchFaults(context, cluster, replication, disk, rpc));
+  const probe = shareReadiness(context, cluster, replication, watchSlowHosts(context, cluster, replication, rpc));
   limitReplicaWait(context, cluster);
   renewLogEnds(context, cluster);
   const control = prepareController(context, cluster, replication.peers);
@@ -184,7 +182,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   replication.gate.removeUnassigned();
   const front = serve(context, serving, handlers, listeners);
   for (const observe of [registerMetrics, inspectBroker])
-    observe(context, { ...serving, logs, disk, listeners, front });
+    observe(context, { ...serving, logs, disk: context.disks, listeners, front });
   const maintenance = prepareMaintenance(context, cluster, handlers.admin, http);
   void backup.runner.start();
   health.phase = 'running';
@@ -221,23 +219,6 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
   };
 }
 
-/** Reports failed, slow and silent disks and brokers to the controller. */
-function watchFaults(
-  context: BrokerContext,
-  cluster: Cluster,
-  replication: Replication,
-  disk: DataDisks,
-  rpc: Rpc,
-): ProbeHandler {
-  const { logs, replicas } = replication;
-  const faults = reportImpairments(context, cluster, { disk, logs, replicas, rpc });
-  return watchSlowHosts(context, cluster, replication, {
-    rpc,
-    isFetchOverdue: () => faults.isFetchOverdue,
-    diskOf: (path) => disk.all.find(({ directory }) => directory === path),
-  });
-}
-
 /** Creates the parts that keep their state in internal topics. */
 function coordinate(
   context: BrokerContext,
@@ -257,11 +238,11 @@ function coordinate(
   return { ...parts, transactions, shares, schedules: coordinateSchedules(context, parts, rules) };
 }
 
-function observeResources({ runtime, health, metrics }: BrokerContext, disk: DataDisks): void {
-  health.watchDisk(disk);
+function observeResources({ runtime, health, metrics, disks }: BrokerContext): void {
+  health.watchDisk(disks);
   health.conditions.watch('descriptors-exhausted', { trouble: () => runtime.descriptors?.trouble });
   registerBrokerState(metrics, health);
-  metrics.gauge('naru_disk_free_bytes', 'Free space for the fullest data directory', () => disk.freeBytes);
+  metrics.gauge('naru_disk_free_bytes', 'Free space for the fullest data directory', () => disks.freeBytes);
 }
 
 async function openHttpPort(

@@ -106,8 +106,8 @@ export const handoverMutants: readonly Mutant[] = [
   },
   {
     name: 'take-a-long-commit-for-a-hung-disk',
-    file: `${broker}replication/slow-hosts/slow-host-monitor.ts`,
-    line: 'const isHung = overdueMs > stallMsMax - tickMs || Math.max(slowMs, disk?.syncAgeMs ?? 0) >= stallMsMax + burstMs;',
+    file: `${broker}replication/slow-hosts/judgements.ts`,
+    line: 'const isHung = overdueMs > stallMsMax - tickMs || Math.max(slowMs, disk.syncAgeMs) >= stallMsMax + burstMs;',
     wrong: 'const isHung = true;',
     guard: 'row 111',
     test: 'tests/simulation/replication/bursts.test.ts',
@@ -122,9 +122,9 @@ export const handoverMutants: readonly Mutant[] = [
   },
   {
     name: 'take-many-syncs-for-a-slow-disk',
-    file: 'services/broker/src/replication/slow-hosts/slow-host-monitor.ts',
-    line: 'const isDiskLate = peersMs !== undefined && Math.max(callMs, waitedMs) > peersMs && !this.#loaded.has(directory);',
-    wrong: 'const isDiskLate = peersMs !== undefined && !this.#loaded.has(directory);',
+    file: 'services/broker/src/replication/slow-hosts/judgements.ts',
+    line: 'const isDiskLate = Math.max(callMs, waitedMs) > peersMs && !isLoaded;',
+    wrong: 'const isDiskLate = !isLoaded;',
     guard: 'row 111',
     test: 'services/broker/src/replication/slow-hosts/slow-host-monitor.test.ts',
   },

@@ -1,5 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { assert, type Clock, type TurnEnd, unreachable } from '@naru/runtime';
+import type { LatencyMeter } from '../log/directories/latency-meter.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import * as change from '../metadata/partition-change.ts';
 import type { PartitionState } from '../metadata/partition-state.ts';
@@ -16,7 +17,6 @@ import { writeState } from './isr-change.ts';
 import { LogSync } from './log-sync.ts';
 import { LogView } from './log-view.ts';
 import type { FollowerRequest } from './partition-outcomes.ts';
-import type { Pace } from './slow-hosts/pace.ts';
 import { Watchers } from './watchers.ts';
 
 /** How long a replaced leader waits for its successor to commit the writes in flight. It prolongs their failover. */
@@ -34,7 +34,7 @@ export interface LocalReplicaOptions {
   readonly logger: Logger;
   readonly traffic: ReplicaTraffic;
   /** Measures the syncs in the data directory of a log. */
-  readonly paceOf?: (log: PartitionLog) => Pace | undefined;
+  readonly meterOf?: (log: PartitionLog) => LatencyMeter | undefined;
   readonly hold?: HighWatermarkHold;
   /** Called on a follower when its flushed offset or log start offset has increased. */
   readonly onFollowerProgress: () => void;
@@ -130,7 +130,7 @@ export class LocalReplica {
       log,
       turnEnd: options.turnEnd,
       clock: options.clock,
-      paceOf: options.paceOf,
+      meterOf: options.meterOf,
       isNeeded: () => this.needsSync,
       onFlushed: () => this.#flushed(),
       onRefused: () => {

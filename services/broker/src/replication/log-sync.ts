@@ -1,12 +1,12 @@
 import type { Clock, TurnEnd } from '@naru/runtime';
+import type { LatencyMeter } from '../log/directories/latency-meter.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
-import type { Pace } from './slow-hosts/pace.ts';
 
 export interface LogSyncOptions {
   readonly log: PartitionLog;
   readonly turnEnd: TurnEnd;
   readonly clock: Clock;
-  readonly paceOf: ((log: PartitionLog) => Pace | undefined) | undefined;
+  readonly meterOf: ((log: PartitionLog) => LatencyMeter | undefined) | undefined;
   /** Whether there are records that must be synced. */
   readonly isNeeded: () => boolean;
   /** Called when the `flushedOffset` of the log may have increased. */
@@ -24,7 +24,7 @@ export interface LogSyncOptions {
 export class LogSync {
   readonly #options: LogSyncOptions;
   #isRunning = false;
-  #pace: Pace | undefined;
+  #meter: LatencyMeter | undefined;
   #startedMs = 0;
 
   constructor(options: LogSyncOptions) {
@@ -36,18 +36,18 @@ export class LogSync {
   }
 
   readonly #run = (): void => {
-    const { log, clock, paceOf } = this.#options;
+    const { log, clock, meterOf } = this.#options;
     if (this.#isRunning || log.state.kind !== 'open') return;
     this.#isRunning = true;
-    this.#pace = paceOf?.(log);
-    this.#pace?.started();
+    this.#meter = meterOf?.(log);
+    this.#meter?.started();
     this.#startedMs = clock.monotonicMs();
     log.commit().then(this.#done, this.#failed);
   };
 
   #ended(): void {
     this.#isRunning = false;
-    this.#pace?.ended(this.#options.clock.monotonicMs() - this.#startedMs);
+    this.#meter?.ended(this.#options.clock.monotonicMs() - this.#startedMs);
   }
 
   readonly #done = (): void => {

@@ -57,7 +57,7 @@ export interface ReplicaManagerOptions {
   readonly isrWriter: IsrWriter;
   readonly gate: RemovalGate;
   readonly remote: RemoteReader;
-  readonly paceOf: NonNullable<PartitionOptions['paceOf']>;
+  readonly meterOf: NonNullable<PartitionOptions['meterOf']>;
   readonly logger: Logger;
   /** `replica.lag.time.max.ms`. */
   readonly lagTimeMaxMs: number;
@@ -378,7 +378,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       logger,
       traffic: this.traffic,
       remote: this.#options.remote,
-      paceOf: this.#options.paceOf,
+      meterOf: this.#options.meterOf,
       hold: this.highWatermarks,
       onWake: this.#onWake,
       onFollowerProgress: this.#onFollowerProgress,

@@ -5,6 +5,7 @@ import type { BackupAdministration } from '../backup/administration.ts';
 import type { BackupStore } from '../backup/core/backup-store.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
+import type { DataDisks } from '../log/directories/data-disks.ts';
 import type { LogMemory } from '../log/log-memory.ts';
 import type { MemoryBudget } from '../memory/budget.ts';
 import type { ClusterMembership } from '../metadata/membership.ts';
@@ -34,6 +35,7 @@ export interface BrokerContext extends CoordinatorAccess {
   readonly requests: RequestMetrics;
   /** Undefined for a broker without a process of its own. */
   readonly load: ProcessLoad | undefined;
+  readonly disks: DataDisks;
   readonly memory: MemoryBudget;
   readonly logMemory: LogMemory;
   readonly health: BrokerHealth;

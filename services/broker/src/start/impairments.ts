@@ -1,27 +1,20 @@
 import { peerMethods, type Rpc, type RpcChannel, RpcError } from '@naru/rpc';
 import type { Address } from '@naru/runtime';
-import type { DataDisks } from '../log/directories/data-disks.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import { replicaKey } from '../metadata/znode-codecs.ts';
 import { ImpairmentMonitor } from '../replication/impairment-monitor.ts';
-import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
+import type { Replication } from './replication.ts';
 
 const probeTimeoutMs = 2_000;
 
-interface Watched {
-  readonly disk: DataDisks;
-  readonly logs: LogManager;
-  readonly replicas: ReplicaManager;
-  readonly rpc: Rpc;
-}
-
 /** Reports faults of the disk and of the links to other brokers in this broker's registration. */
 export function reportImpairments(
-  { runtime, config, logger, health, parts }: BrokerContext,
+  { runtime, config, logger, health, parts, disks }: BrokerContext,
   { membership, publisher }: Cluster,
-  { disk, logs, replicas, rpc }: Watched,
+  { logs, replicas }: Replication,
+  rpc: Rpc,
 ): ImpairmentMonitor {
   const monitor = new ImpairmentMonitor({
     brokerId: config['broker.id'],
@@ -29,8 +22,8 @@ export function reportImpairments(
     clock: runtime.clock,
     timers: runtime.timers,
     logger,
-    disks: () => disk.online,
-    replicasIn: disk.all.length === 1 ? undefined : (path) => replicasIn(logs, path),
+    disks: () => disks.online,
+    replicasIn: disks.all.length === 1 ? undefined : (path) => replicasIn(logs, path),
     timeoutMs: config['replica.handover.timeout.ms'],
     fetchWaitMaxMs: config['replica.fetch.wait.max.ms'],
     brokers: () => (membership.self === undefined ? new Map() : publisher.image.brokers),

@@ -2,7 +2,6 @@ import { coordinatorStatus } from '@naru/coordinator-client';
 import type { Rpc } from '@naru/rpc';
 import { Deadlines, longWorkOf, TurnEnd } from '@naru/runtime';
 import { logConfigReader } from '../config/log-config-reader.ts';
-import { isWithin } from '../log/directories/directory-guard.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import { PartitionStateWriter } from '../metadata/partition-state-writer.ts';
 import { LeaderConfirmation } from '../replication/leader-confirmation.ts';
@@ -13,7 +12,6 @@ import type { GateOptions } from '../replication/removal/gate-context.ts';
 import { RemovalGate } from '../replication/removal/removal-gate.ts';
 import { ReplicaManager } from '../replication/replica-manager.ts';
 import { ReplicationThrottle } from '../replication/replication-throttle.ts';
-import { Pace } from '../replication/slow-hosts/pace.ts';
 import type { SavedLogs } from '../replication/tiering/saved-logs.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
@@ -28,15 +26,13 @@ export interface Replication {
   readonly gate: RemovalGate;
   readonly saved: SavedLogs;
   readonly witnesses: CleanupWitnesses;
-  /** The syncs that acknowledgements wait for, by data directory. */
-  readonly syncs: ReadonlyMap<string, Pace>;
   readonly deadlines: Deadlines;
   readonly turnEnd: TurnEnd;
 }
 
 /** Creates the replicas of this broker. They lead and follow once the broker has joined the cluster. */
 export function replicate(context: BrokerContext, cluster: Cluster, logs: LogManager, rpc: Rpc): Replication {
-  const { runtime, config, dynamic, logger, health, parts, late } = context;
+  const { runtime, config, dynamic, logger, health, parts, late, disks } = context;
   const { publisher, membership } = cluster;
   const { clock, timers, random } = runtime;
   const brokerId = config['broker.id'];
@@ -52,7 +48,6 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
   const witnesses = findWitnesses(context, cluster, peers);
   const remote = openRemoteReader(context, cluster);
   const gate = openGate(context, cluster, { logs, isrWriter, peers, witnesses, saved: remote.saved }, turnEnd);
-  const syncs = new Map(config.dataDirectories.map((path) => [path, new Pace()]));
   const replicas = new ReplicaManager({
     brokerId,
     clock,
@@ -65,7 +60,7 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
     store: storeOf(logs),
     gate,
     remote,
-    paceOf: ({ directory }) => paceAt(syncs, directory),
+    meterOf: ({ directory }) => (disks.all.length === 1 ? disks.all[0] : disks.of(directory))?.commits,
     isrWriter,
     logger,
     lagTimeMaxMs: config['replica.lag.time.max.ms'],
@@ -94,12 +89,7 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
   });
   parts.started('leadership', () => replicas.setSelf(undefined));
   membership.subscribe({ onJoined: () => void logs.mover.resume() });
-  return { replicas, logs, deadlines, turnEnd, leaders, peers, gate, witnesses, saved: remote.saved, syncs };
-}
-
-function paceAt(syncs: Replication['syncs'], path: string): Pace | undefined {
-  for (const [directory, pace] of syncs) if (syncs.size === 1 || isWithin(path, directory)) return pace;
-  return undefined;
+  return { replicas, logs, deadlines, turnEnd, leaders, peers, gate, witnesses, saved: remote.saved };
 }
 
 function findWitnesses(

@@ -1,17 +1,13 @@
-import type { replication } from '@naru/rpc';
+import type { Rpc, replication } from '@naru/rpc';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { BrokerImage } from '../metadata/metadata-image.ts';
 import type { SlowReport } from '../metadata/slow-reports.ts';
 import { observeSlowBrokers } from '../observability/conditions/slow-brokers.ts';
 import { Recall } from '../operations/recall.ts';
-import {
-  defaultSilenceMsMax,
-  SlowHostMonitor,
-  type SlowHostMonitorOptions,
-} from '../replication/slow-hosts/slow-host-monitor.ts';
+import { defaultSilenceMsMax, SlowHostMonitor } from '../replication/slow-hosts/slow-host-monitor.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
-import { replicasIn } from './impairments.ts';
+import { replicasIn, reportImpairments } from './impairments.ts';
 import type { Replication } from './replication.ts';
 
 export type ProbeHandler = (request: replication.ProbeRequest) => replication.ProbeResponse;
@@ -19,14 +15,16 @@ export type ProbeHandler = (request: replication.ProbeRequest) => replication.Pr
 /** Every report makes the controller check all partitions, so new figures alone are published rarely. */
 const figuresIntervalMs = 30_000;
 
-/** Reports slow and silent brokers in this broker's registration, and returns the handler of their probes. */
+/** Reports failed, slow and silent disks and brokers in this broker's registration. Returns the handler of probes. */
 export function watchSlowHosts(
   context: BrokerContext,
   cluster: Cluster,
-  { replicas, logs, syncs }: Replication,
-  sources: Pick<SlowHostMonitorOptions, 'rpc' | 'isFetchOverdue' | 'diskOf'>,
+  replication: Replication,
+  rpc: Rpc,
 ): ProbeHandler {
-  const { runtime, config, load, logger, parts, late } = context;
+  const { runtime, config, load, logger, parts, late, disks } = context;
+  const { replicas, logs } = replication;
+  const impairments = reportImpairments(context, cluster, replication, rpc);
   const { membership, publisher } = cluster;
   observeSlowBrokers(context, publisher);
   late.recall = new Recall({ brokerId: config['broker.id'], publisher, membership, timers: runtime.timers, logger });
@@ -34,15 +32,16 @@ export function watchSlowHosts(
   if (!config['fast.failover.enable']) return () => ({ isBusy: false, bytesPerSecond: 0 });
   const nobody = new Map<number, BrokerImage>();
   const monitor = new SlowHostMonitor({
-    ...sources,
     ...toleratedStalls(config),
     brokerId: config['broker.id'],
     clock: runtime.clock,
     timers: runtime.timers,
     interBrokerListener: config.listening.interBroker,
     brokers: () => (membership.self === undefined ? nobody : publisher.image.brokers),
-    syncs,
-    replicasIn: syncs.size === 1 ? undefined : (path) => replicasIn(logs, path),
+    rpc,
+    disks: disks.all,
+    isFetchOverdue: () => impairments.isFetchOverdue,
+    replicasIn: disks.all.length === 1 ? undefined : (path) => replicasIn(logs, path),
     appendedBytes: () => replicas.traffic.all.bytesIn.value + replicas.traffic.replicationBytesIn.value,
     cpuMs: () => load?.cpuMs?.() ?? 0,
     publish: changePublisher(context, cluster),

@@ -57,10 +57,9 @@ export function watchDisks({
 /** Opens and recovers the logs in the data directories. */
 export async function openStorage(
   context: BrokerContext,
-  disks: DataDisks,
   { clusterId, sessions }: { readonly clusterId: string; readonly sessions: SessionOptions },
 ): Promise<LogManager> {
-  const { runtime, logger, config, dynamic, health, parts, late } = context;
+  const { runtime, logger, config, dynamic, health, parts, late, disks } = context;
   health.phase = 'recovery';
   health.begin('start-slow', `recovering the logs in ${config['log.dirs']}`);
   const highWatermarkOf = ({ topicId, partition }: LogName): number | undefined =>
@@ -70,7 +69,7 @@ export async function openStorage(
     runtime,
     logger,
     directories: config.dataDirectories,
-    several: disks.guards.length === 0 ? undefined : severalDirectories(context, disks),
+    several: disks.guards.length === 0 ? undefined : severalDirectories(context),
     cluster: {
       registeredId: () =>
         withSession(context, sessions, (session) => readRegisteredDirectory(session, config['broker.id'])),
@@ -111,7 +110,7 @@ export async function openStorage(
   return logs;
 }
 
-function severalDirectories({ dynamic, late }: BrokerContext, disks: DataDisks): SeveralDirectories {
+function severalDirectories({ dynamic, late, disks }: BrokerContext): SeveralDirectories {
   return {
     guards: disks.guards,
     isImpaired: (path) => disks.of(path)?.isFull || disks.of(path)?.slowness !== undefined,

@@ -200,7 +200,7 @@ export class DirectoryGuard implements BudgetedDisk {
     await this.run(work, 'sync', allowedMs);
     const durationMs = clock.monotonicMs() - startedMs;
     this.monitor.lastSync = { durationMs, overdueMs: durationMs - allowedMs };
-    this.monitor.syncTimes.add(durationMs);
+    this.monitor.syncs.ended(durationMs);
     if (bytes !== undefined) syncMs.observe(durationMs);
   }
 

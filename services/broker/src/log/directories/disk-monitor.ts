@@ -1,6 +1,6 @@
 import { type Disk, type DiskError, isDiskError } from '@naru/runtime';
+import { LatencyMeter } from './latency-meter.ts';
 import type { SpaceBudget } from './space-budget.ts';
-import { SyncTimes } from './sync-times.ts';
 
 export const tickMs = 250;
 /**
@@ -23,9 +23,9 @@ export interface DiskCall {
 }
 
 /**
- * Knows whether the disk of one data directory is full or stalled. Conditions, metrics, the handover of replicas and
- * the failure of a directory all read it. Time is counted in ticks, so that a pause of the process is not attributed to
- * the disk.
+ * All measurements of the disk of one data directory. Conditions, metrics, the comparison with other brokers, the
+ * handover of replicas and the failure of a directory read them. Time is counted in ticks, so that a pause of the
+ * process is not attributed to the disk.
  */
 export class DiskMonitor {
   readonly directory: string;
@@ -33,7 +33,9 @@ export class DiskMonitor {
   readonly calls = new Set<DiskCall>();
   /** The sync that has ended most recently. */
   lastSync = { durationMs: 0, overdueMs: 0 };
-  readonly syncTimes = new SyncTimes();
+  /** What acknowledgements wait for. One commit of a log can need many syncs. */
+  readonly commits = new LatencyMeter();
+  readonly syncs = new LatencyMeter();
   readonly budget: SpaceBudget;
   onTick: (() => void) | undefined;
   /** How long the disk has been full. */

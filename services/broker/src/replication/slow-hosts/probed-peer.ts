@@ -1,6 +1,7 @@
 import { type Rpc, type RpcChannel, type replication, replicationMethods } from '@naru/rpc';
 import { type Address, type Clock, formatAddress, type Timer, type Timers } from '@naru/runtime';
-import { Pace } from './pace.ts';
+import { LatencyMeter } from '../../log/directories/latency-meter.ts';
+import { Suspect } from './suspect.ts';
 
 /** A new connection then replaces one whose retransmissions have backed off. */
 const timeoutMs = 3_000;
@@ -23,14 +24,16 @@ export interface ProbeTarget {
 }
 
 /** Measures the responses of another broker, one probe at a time, on a connection that carries no records. */
-export class ProbedPeer {
-  readonly pace = new Pace();
+export class ProbedPeer extends Suspect {
+  target: ProbeTarget | undefined;
+  /** The last response. A broker registers before it serves, so it is not judged before its first response. */
+  response: replication.ProbeResponse | undefined;
+  /** How long at least one other neighbour has been responding. */
+  witnessedMs = 0;
   readonly #options: ProbeOptions;
-  #target: ProbeTarget | undefined;
   #place = '';
   /** The shortest round trip so far. It is subtracted, because a broker in a distant zone is not a slow one. */
   #distanceMs = Number.POSITIVE_INFINITY;
-  #response: replication.ProbeResponse | undefined;
   #responsesCount = 0;
   #channel: RpcChannel | undefined;
   #hasFailed = false;
@@ -41,53 +44,47 @@ export class ProbedPeer {
   #timer: Timer | undefined;
 
   constructor(options: ProbeOptions) {
+    super();
     this.#options = options;
-  }
-
-  get target(): ProbeTarget | undefined {
-    return this.#target;
-  }
-
-  /** The last response. A broker registers before it serves, so it is not judged before its first response. */
-  get response(): replication.ProbeResponse | undefined {
-    return this.#response;
   }
 
   get needsProbe(): boolean {
     return this.#isWaiting || this.#responsesCount < firstResponsesCount;
   }
 
-  /** Undefined stops the probes. */
+  /** Undefined stops the probes. Discards the evidence against an earlier incarnation, but not its number of faults. */
   setTarget(target: ProbeTarget | undefined): void {
-    if (target?.brokerEpoch === this.#target?.brokerEpoch) return;
+    if (target?.brokerEpoch === this.target?.brokerEpoch) return;
     const place = target === undefined ? this.#place : `${target.rack} ${formatAddress(target.address)}`;
     if (place !== this.#place) this.#distanceMs = Number.POSITIVE_INFINITY;
     this.#place = place;
-    this.#target = target;
-    this.#response = undefined;
+    this.target = target;
+    this.response = undefined;
     this.#responsesCount = 0;
     this.#isWaiting = false;
     this.#isCalling = false;
     this.#timer?.cancel();
     this.#disconnect();
-    this.pace.reset(this.#options.clock.monotonicMs());
+    this.meter = new LatencyMeter();
+    this.averageMs = 0;
+    this.slowness.reset(this.#options.clock.monotonicMs());
   }
 
   tick(nowMs: number): void {
-    this.pace.tick(this.#isWaiting ? nowMs - this.#sentAtMs - this.#distanceMs : 0);
+    this.endPeriod(this.#isWaiting ? nowMs - this.#sentAtMs - this.#distanceMs : 0);
   }
 
   readonly probe = (): void => {
-    const target = this.#target;
+    const target = this.target;
     if (target === undefined || this.#isCalling) return;
     this.#timer?.cancel();
     this.#isCalling = true;
-    if (!this.#isWaiting && this.#response !== undefined) {
+    if (!this.#isWaiting && this.response !== undefined) {
       this.#isWaiting = true;
-      this.pace.started();
+      this.meter.started();
     }
     this.#call(target).catch(() => {
-      if (this.#target !== target) return;
+      if (this.target !== target) return;
       this.#isCalling = false;
       this.#hasFailed = true;
     });
@@ -96,15 +93,15 @@ export class ProbedPeer {
   async #call(target: ProbeTarget): Promise<void> {
     const { clock, timers, request, pauseMs } = this.#options;
     const channel = this.#channel === undefined || this.#hasFailed ? await this.#connect(target) : this.#channel;
-    if (this.#target !== target) return;
+    if (this.target !== target) return;
     this.#hasFailed = false;
     this.#sentAtMs = clock.monotonicMs();
     const response = await channel.call(replicationMethods.probe, request(), { timeoutMs });
-    if (this.#target !== target) return;
+    if (this.target !== target) return;
     const roundTripMs = clock.monotonicMs() - this.#sentAtMs;
     this.#distanceMs = Math.min(this.#distanceMs, roundTripMs);
-    if (this.#isWaiting) this.pace.ended(roundTripMs - this.#distanceMs);
-    this.#response = response;
+    if (this.#isWaiting) this.meter.ended(roundTripMs - this.#distanceMs);
+    this.response = response;
     this.#responsesCount++;
     this.#isWaiting = false;
     this.#isCalling = false;
@@ -118,7 +115,7 @@ export class ProbedPeer {
     const startMs = clock.monotonicMs();
     try {
       const channel = await rpc.connect(target.address, { timeoutMs });
-      if (this.#target === target) this.#adopt(channel);
+      if (this.target === target) this.#adopt(channel);
       else void channel.close();
       return channel;
     } catch (error) {

@@ -2,11 +2,11 @@ import type { Rpc, replication } from '@naru/rpc';
 import { type Address, sleep } from '@naru/runtime';
 import { createSimulation } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
-import { SyncTimes } from '../../log/directories/sync-times.ts';
+import { DiskMonitor } from '../../log/directories/disk-monitor.ts';
+import { SpaceBudget } from '../../log/directories/space-budget.ts';
 import { supportedFeatures } from '../../metadata/features.ts';
 import type { BrokerImage } from '../../metadata/metadata-image.ts';
 import { confirmedReports } from '../../metadata/slow-brokers.ts';
-import { Pace } from './pace.ts';
 import { defaultSilenceMsMax, SlowHostMonitor } from './slow-host-monitor.ts';
 
 /** A commit consists of a sync of `syncMs`, followed by those of `furtherSyncsMs`. */
@@ -22,7 +22,8 @@ const healthy = {
 /** Monitors whose probes and syncs take the times of their hosts. */
 async function monitors(count = 3, first: Partial<typeof healthy> = {}) {
   const sim = createSimulation({ seed: 111 });
-  const { clock, timers } = sim.addNode('all').runtime;
+  const { runtime } = sim.addNode('all');
+  const { clock, timers } = runtime;
   const hosts = Array.from({ length: count }, (_, id) => ({ ...healthy, ...(id === 0 && first) }));
   const hostOf = (id: number) => hosts[id] as typeof healthy;
   const imageOf = (id: number) => {
@@ -42,8 +43,7 @@ async function monitors(count = 3, first: Partial<typeof healthy> = {}) {
     },
   });
   const all: SlowHostMonitor[] = hosts.map((host, brokerId) => {
-    const pace = new Pace();
-    const syncTimes = new SyncTimes();
+    const disk = new DiskMonitor(runtime.disk, '/data', new SpaceBudget({ isInternalTopic: () => false }));
     const totals = { bytes: 0, cpuMs: 0, commits: 0 };
     const write = () => {
       const { syncMs, furtherSyncsMs, bytesPerMs, cpuShare } = host;
@@ -52,12 +52,12 @@ async function monitors(count = 3, first: Partial<typeof healthy> = {}) {
       timers.after(50, write);
       if (bytesPerMs === 0 || totals.commits >= host.commitsMax) return;
       totals.commits++;
-      pace.started();
+      disk.commits.started();
       const commitMs = furtherSyncsMs.reduce((sum, ms) => sum + ms, syncMs);
       timers.after(commitMs, () => {
-        for (const ms of [syncMs, ...furtherSyncsMs]) syncTimes.add(ms);
+        for (const ms of [syncMs, ...furtherSyncsMs]) disk.syncs.ended(ms);
         totals.commits--;
-        pace.ended(commitMs);
+        disk.commits.ended(commitMs);
       });
     };
     write();
@@ -70,8 +70,7 @@ async function monitors(count = 3, first: Partial<typeof healthy> = {}) {
       silenceMsMax: defaultSilenceMsMax,
       stallMsMax: defaultSilenceMsMax,
       brokers: () => brokers,
-      syncs: new Map([['/data', pace]]),
-      diskOf: () => ({ syncTimes, overdueMs: () => 0, syncAgeMs: 0 }),
+      disks: [disk],
       replicasIn: undefined,
       appendedBytes: () => totals.bytes,
       cpuMs: () => totals.cpuMs,

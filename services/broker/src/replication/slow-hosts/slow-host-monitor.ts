@@ -1,18 +1,18 @@
 import type { Rpc, replication } from '@naru/rpc';
-import { busyShareMin, type Clock, isMuchSlower, type Timer, type Timers, untilNextTick } from '@naru/runtime';
+import { busyShareMin, type Clock, type Timer, type Timers, untilNextTick } from '@naru/runtime';
 import { type DiskMonitor, tickMs } from '../../log/directories/disk-monitor.ts';
+import { recentPeriods } from '../../log/directories/latency-meter.ts';
 import { addressOf } from '../../metadata/endpoint.ts';
 import type { BrokerImage } from '../../metadata/metadata-image.ts';
 import { canCompare, currentReports, neighboursOf } from '../../metadata/slow-brokers.ts';
 import type { SlowReport } from '../../metadata/slow-reports.ts';
-import { type Pace, recentTicks } from './pace.ts';
+import { type DiskJudgement, judgeDisk, judgeResponses, type Observer } from './judgements.ts';
 import { ProbedPeer } from './probed-peer.ts';
+import { Suspect } from './suspect.ts';
 
 /** Longer than a pause of one second, and short enough to leave half of three seconds for the failover. */
 export const defaultSilenceMsMax = 1_250;
 
-/** Up to this rate, the amount of data does not explain slow syncs. */
-const lightBytesPerSecond = 5_000_000;
 /** How long probes continue after the last record, and after a neighbour has announced a suspicion. */
 const activeMs = 5_000;
 const alertMs = 750;
@@ -21,12 +21,7 @@ const suspectedPauseMs = 15;
 const reportedPauseMs = 40;
 /** With one probe per tick, a lossy link would sometimes raise no suspicion for seconds. */
 const activePauseMs = 90;
-const silenceFactor = 15;
 const cutOffWaitMs = 1_000;
-/** How much longer than a hung call a burst may stall its commit with slow calls. A second remains for the failover. */
-const burstMs = 500;
-const slowCallFactor = 3;
-const writeKinds = ['sync', 'update', 'other'] as const;
 
 export interface SlowHostMonitorOptions {
   readonly brokerId: number;
@@ -39,9 +34,7 @@ export interface SlowHostMonitorOptions {
   readonly stallMsMax: number;
   /** The registered brokers. Empty while this broker is not registered. */
   readonly brokers: () => ReadonlyMap<number, BrokerImage>;
-  /** The syncs that acknowledgements wait for, by data directory. */
-  readonly syncs: ReadonlyMap<string, Pace>;
-  readonly diskOf: (directory: string) => Pick<DiskMonitor, 'syncTimes' | 'overdueMs' | 'syncAgeMs'> | undefined;
+  readonly disks: readonly DiskMonitor[];
   /** The replicas in a data directory, by `replicaKey`. Undefined if the broker has one directory. */
   readonly replicasIn: ((directory: string) => readonly string[]) | undefined;
   /** The totals since the start of the process. */
@@ -75,12 +68,7 @@ export class SlowHostMonitor {
   #appendedBytes = 0;
   #activeAtMs = Number.NEGATIVE_INFINITY;
   #alertUntilMs = 0;
-  /** How long at least one other neighbour has been responding, for each neighbour. */
-  readonly #witnessedMs = new Map<ProbedPeer, number>();
-  /** The directories that may merely be at full load, because they have much more to write than the others. */
-  readonly #loaded = new Set<string>();
-  /** For how much of its current stall each directory has had much slower calls than the neighbours. */
-  readonly #slowCallsMs = new Map<string, number>();
+  readonly #disks: readonly { readonly disk: DiskMonitor; readonly suspect: Suspect; last?: DiskJudgement }[];
   /** The typical call of the slowest directory, in the last periods that had one. */
   #callsMs: readonly number[] = [];
   #dueAtMs = 0;
@@ -88,14 +76,15 @@ export class SlowHostMonitor {
 
   constructor(options: SlowHostMonitorOptions) {
     this.#options = options;
+    this.#disks = options.disks.map((disk) => ({ disk, suspect: new Suspect(disk.commits) }));
     this.#tickLater();
   }
 
   /** Serves `Probe`. */
   respond({ isSuspicious }: replication.ProbeRequest): replication.ProbeResponse {
-    const { clock, syncs, silenceMsMax } = this.#options;
+    const { clock, disks, silenceMsMax } = this.#options;
     if (isSuspicious) this.#alertUntilMs = clock.monotonicMs() + alertMs;
-    const times = [...syncs.values()].flatMap(({ recentMs }) => recentMs ?? []);
+    const times = disks.flatMap(({ commits }) => commits.recentMs ?? []);
     return {
       silenceMsMax,
       isBusy: this.#perMs('cpuMs') > busyShareMin,
@@ -107,7 +96,7 @@ export class SlowHostMonitor {
 
   /** A broker that reaches no neighbour may have been replaced without learning of it. */
   get isCutOff(): boolean {
-    return this.#neighbours.length > 1 && this.#neighbours.every(({ pace }) => pace.stalledMs >= alertMs);
+    return this.#neighbours.length > 1 && this.#neighbours.every(isStalled);
   }
 
   /**
@@ -131,27 +120,25 @@ export class SlowHostMonitor {
   }
 
   readonly #tick = (): void => {
-    const { clock, syncs, cpuMs, publish } = this.#options;
+    const { clock, cpuMs, stallMsMax, publish } = this.#options;
     const nowMs = clock.monotonicMs();
     const lateMs = Math.max(0, nowMs - this.#dueAtMs);
     this.#tickLater();
     this.#follow(this.#options.brokers());
-    for (const pace of syncs.values()) pace.tick();
+    for (const { suspect } of this.#disks) suspect.endPeriod();
     for (const peer of this.#neighbours) peer.tick(nowMs);
     if (!this.#isActive(nowMs)) {
       this.#samples = [];
       return;
     }
     const sample = { atMs: nowMs, lateMs, cpuMs: cpuMs(), appendedBytes: this.#appendedBytes };
-    this.#samples = [...this.#samples.slice(-recentTicks), sample];
-    // While this process runs late, everything that it measures takes that much longer.
+    this.#samples = [...this.#samples.slice(-recentPeriods), sample];
     const ownDelayMs = Math.max(...this.#samples.map((each) => each.lateMs));
-    this.#judgeSyncs(ownDelayMs, nowMs);
-    for (const peer of this.#neighbours) this.#judgeResponses(peer, ownDelayMs, nowMs);
+    this.#judge({ ownDelayMs, bytesPerSecond: 1_000 * this.#perMs('appendedBytes'), stallMsMax }, nowMs);
     publish(this.#reports());
     for (const peer of this.#neighbours) {
       peer.probe();
-      peer.pace.startedWithTick();
+      peer.meter.startedWithPeriod();
     }
   };
 
@@ -176,95 +163,59 @@ export class SlowHostMonitor {
   }
 
   #isActive(nowMs: number): boolean {
-    const { appendedBytes, isFetchOverdue, syncs } = this.#options;
+    const { appendedBytes, isFetchOverdue } = this.#options;
     if (this.#neighbours.length === 0) return false;
     const bytes = appendedBytes();
     if (bytes !== this.#appendedBytes || isFetchOverdue()) this.#activeAtMs = nowMs;
     this.#appendedBytes = bytes;
     if (nowMs < Math.max(this.#activeAtMs + activeMs, this.#alertUntilMs)) return true;
-    for (const pace of syncs.values()) if (pace.recentMs !== undefined || pace.finding) return true;
-    return this.#neighbours.some(({ pace, needsProbe }) => needsProbe || pace.isSuspected || pace.finding);
+    if (this.#disks.some(({ suspect }) => suspect.meter.recentMs !== undefined || suspect.finding)) return true;
+    return this.#neighbours.some(({ needsProbe, slowness, finding }) => needsProbe || slowness.isSuspected || finding);
   }
 
   get #isSuspicious(): boolean {
-    return this.#neighbours.some(({ pace }) => pace.isSuspected && pace.finding === undefined);
+    return this.#neighbours.some(({ slowness, finding }) => slowness.isSuspected && finding === undefined);
   }
 
   readonly #pauseMs = (): number | undefined => {
     // Further probes reveal nothing about a broker that does not respond at all, or that is busy.
     if (this.#neighbours.every(({ response }) => response?.isBusy)) return undefined;
-    if (this.#neighbours.some(({ pace }) => pace.stalledMs >= alertMs)) return undefined;
-    if (this.#neighbours.some(({ pace }) => pace.finding !== undefined)) return reportedPauseMs;
+    if (this.#neighbours.some(isStalled)) return undefined;
+    if (this.#neighbours.some(({ finding }) => finding)) return reportedPauseMs;
     const nowMs = this.#options.clock.monotonicMs();
     if (this.#isSuspicious || nowMs < this.#alertUntilMs) return suspectedPauseMs;
     return nowMs < this.#activeAtMs + alertMs ? activePauseMs : undefined;
   };
 
-  #judgeSyncs(ownDelayMs: number, nowMs: number): void {
-    const ownRate = 1_000 * this.#perMs('appendedBytes');
-    const responses = this.#neighbours.flatMap(({ response, pace }) => (pace.stalledMs < alertMs && response) || []);
-    const peersMs = upperMedian(responses.flatMap(({ syncMs }) => syncMs ?? []));
-    const peersCallMs = upperMedian(responses.flatMap(({ callMs, syncMs }) => callMs ?? syncMs ?? [])) ?? Infinity;
-    let slowestMs = 0;
-    const isComparable = ownRate < lightBytesPerSecond || responses.some((each) => ownRate < 1.5 * each.bytesPerSecond);
-    for (const [directory, pace] of this.#options.syncs) {
-      // A burst is appended long before its commit ends.
-      if (!isComparable) this.#loaded.add(directory);
-      else if (pace.stalledMs === 0) this.#loaded.delete(directory);
-      const { diskOf, stallMsMax } = this.#options;
-      const disk = diskOf(directory);
-      const overdueMs = Math.max(...writeKinds.map((kind) => disk?.overdueMs(kind) ?? 0));
-      // A commit can need many quick syncs, for example of small segments, so only single calls show a slow disk.
-      const typicalMs = disk?.syncTimes.takeTypicalMs() ?? 0;
-      const callMs = Math.max(typicalMs, Math.min(overdueMs, pace.stalledMs));
-      // The disk counts its own ticks, so a call that has filled this period may not be overdue yet.
-      const waitedMs = typicalMs || pace.stalledMs;
-      const isDiskLate = peersMs !== undefined && Math.max(callMs, waitedMs) > peersMs && !this.#loaded.has(directory);
-      pace.compare(isDiskLate ? peersMs + ownDelayMs : undefined, nowMs);
-      // The load excuses a disk only for a while, because writes wait for the commit whatever its size is.
-      const stepMs = waitedMs > slowCallFactor * (peersCallMs + ownDelayMs) ? tickMs : -tickMs;
-      const slowMs = Math.min(pace.stalledMs, Math.max(0, (this.#slowCallsMs.get(directory) ?? 0) + stepMs));
-      this.#slowCallsMs.set(directory, slowMs);
-      slowestMs = Math.max(slowestMs, waitedMs);
-      if (peersMs === undefined || pace.stalledMs < stallMsMax || !isMuchSlower(pace.stalledMs, peersMs)) continue;
-      const isHung = overdueMs > stallMsMax - tickMs || Math.max(slowMs, disk?.syncAgeMs ?? 0) >= stallMsMax + burstMs;
-      if (isHung || (isDiskLate && isMuchSlower(callMs, peersMs + ownDelayMs))) pace.declareSilent(peersMs, nowMs);
+  #judge(observer: Observer, nowMs: number): void {
+    const responses = this.#neighbours.flatMap((peer) => (!isStalled(peer) && peer.response) || []);
+    for (const each of this.#disks) {
+      each.disk.syncs.endPeriod(tickMs);
+      each.last = judgeDisk(each.disk, each.last, observer, responses);
+      each.suspect.add(each.last, nowMs);
     }
-    if (slowestMs > 0) this.#callsMs = [...this.#callsMs.slice(1 - recentTicks), slowestMs];
-  }
-
-  #judgeResponses(peer: ProbedPeer, ownDelayMs: number, nowMs: number): void {
-    const { pace, response } = peer;
-    const others = this.#neighbours.filter((other) => other !== peer && other.response !== undefined);
-    // If no neighbour responds, the fault is probably in this broker's own network, or in that of all.
-    const isWitnessed = others.some((other) => other.pace.stalledMs < alertMs);
-    const witnessedMs = isWitnessed ? (this.#witnessedMs.get(peer) ?? 0) + tickMs : 0;
-    this.#witnessedMs.set(peer, witnessedMs);
-    if (response?.silenceMsMax === undefined) return;
-    const times = others.flatMap((other) =>
-      other.pace.finding?.stage === 'silent' ? [] : (other.pace.recentMs ?? []),
-    );
-    const peersMs = upperMedian(times) ?? pace.finding?.peersMs;
-    // If all links lose packets, each has quiet seconds, and also stalls that are many times as long as its average.
-    const usualMs = upperMedian(others.flatMap((other) => (other.pace.finding ? [] : other.pace.averageMs))) ?? 0;
-    pace.compare(peersMs === undefined || response.isBusy ? undefined : Math.max(peersMs, usualMs, ownDelayMs), nowMs);
-    const silenceMsMax = Math.max(response.silenceMsMax, silenceFactor * usualMs);
-    if (Math.min(pace.stalledMs, witnessedMs) >= silenceMsMax) pace.declareSilent(peersMs ?? 0, nowMs);
+    const slowestMs = Math.max(...this.#disks.map(({ last }) => last?.waitedMs ?? 0));
+    if (slowestMs > 0) this.#callsMs = [...this.#callsMs.slice(1 - recentPeriods), slowestMs];
+    for (const peer of this.#neighbours) {
+      const others = this.#neighbours.filter((other) => other !== peer && other.response !== undefined);
+      // If no neighbour responds, the fault is probably in this broker's own network, or in that of all.
+      peer.witnessedMs = others.every(isStalled) ? 0 : peer.witnessedMs + tickMs;
+      if (peer.response?.silenceMsMax !== undefined) peer.add(judgeResponses(peer, others, observer), nowMs);
+    }
   }
 
   #reports(): readonly SlowReport[] {
-    const { brokerId: ownId, syncs, replicasIn } = this.#options;
+    const { brokerId: ownId, replicasIn } = this.#options;
     const reports: SlowReport[] = [];
-    for (const [brokerId, { pace, target }] of this.#peers) {
-      const { finding } = pace;
+    for (const [brokerId, { finding, target }] of this.#peers) {
       if (finding && target)
         reports.push({ ...finding, brokerId, brokerEpoch: target.brokerEpoch, operation: 'responses' });
     }
     const brokerEpoch = this.#brokers?.get(ownId)?.epoch;
-    for (const [path, { finding }] of syncs) {
-      if (finding === undefined || brokerEpoch === undefined) continue;
-      const directory = replicasIn && { path, replicas: new Set(replicasIn(path)) };
-      reports.push({ ...finding, brokerId: ownId, brokerEpoch, operation: 'syncs', directory });
+    for (const { disk, suspect } of this.#disks) {
+      if (suspect.finding === undefined || brokerEpoch === undefined) continue;
+      const directory = replicasIn && { path: disk.directory, replicas: new Set(replicasIn(disk.directory)) };
+      reports.push({ ...suspect.finding, brokerId: ownId, brokerEpoch, operation: 'syncs', directory });
     }
     return reports;
   }
@@ -277,7 +228,4 @@ export class SlowHostMonitor {
   }
 }
 
-/** The slower of two values, so that a broker of three must be much slower than both others. */
-function upperMedian(values: readonly number[]): number | undefined {
-  return [...values].sort((a, b) => a - b)[values.length >> 1];
-}
+const isStalled = ({ meter }: ProbedPeer): boolean => meter.stalledMs >= alertMs;

@@ -1,21 +1,22 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { SyncTimes } from './sync-times.ts';
+import { LatencyMeter } from './latency-meter.ts';
 
 const durations = fc.array(fc.nat(5_000), { maxLength: 50 });
 
-function typicalMs(durationsMs: readonly number[], times = new SyncTimes()) {
-  for (const each of durationsMs) times.add(each);
-  return times.takeTypicalMs();
+function typicalMs(durationsMs: readonly number[], times = new LatencyMeter()) {
+  for (const each of durationsMs) times.ended(each);
+  times.endPeriod(250);
+  return times.typicalMs;
 }
 
 test('the syncs of an earlier period do not count', () => {
   fc.assert(
     fc.property(durations, durations, (earlier, later) => {
-      const times = new SyncTimes();
+      const times = new LatencyMeter();
       typicalMs(earlier, times);
       expect(typicalMs(later, times)).toBe(typicalMs(later));
-      expect(times.takeTypicalMs()).toBe(0);
+      expect(typicalMs([], times)).toBe(0);
     }),
   );
 });
