@@ -1,6 +1,7 @@
 // Row 111: maintenance and the restart check succeed, or name the obstacle, while another broker is bad.
 import type { HttpRequest } from '@naru/http';
 import { expect, test } from 'vitest';
+import { underReplicated } from '../../../services/broker/src/observability/conditions/placement.ts';
 import { DisksStage, topic } from '../storage/disks-stage.ts';
 
 /** Broker 1 leads `pair`, whose only other replica is on broker 2. All brokers have writes to compare. */
@@ -21,7 +22,9 @@ async function start() {
   write();
   await sim.runFor(2_000);
   const durationOf = async (work: Promise<void>) => -sim.nowMs + (await sim.complete(work.then(() => sim.nowMs)));
-  return { cluster, durationOf, maintenance: cluster.broker(1).maintenance };
+  const request = { query: new URLSearchParams(), mayReadNames: () => true } as HttpRequest;
+  const check = () => sim.complete(Promise.resolve(cluster.broker(1).restartCheck.handle(request)));
+  return { cluster, check, durationOf, maintenance: cluster.broker(1).maintenance };
 }
 
 test('a slow broker leads during the maintenance of the only other replica', async () => {
@@ -37,9 +40,7 @@ test('a slow broker leads during the maintenance of the only other replica', asy
 });
 
 test('a broker whose disk hangs is named as the obstacle, until it has recovered', async () => {
-  const { cluster, durationOf, maintenance } = await start();
-  const request = { query: new URLSearchParams(), mayReadNames: () => true } as HttpRequest;
-  const check = () => cluster.sim.complete(Promise.resolve(cluster.broker(1).restartCheck.handle(request)));
+  const { cluster, durationOf, maintenance, check } = await start();
   const volume = cluster.node('b2').disk.volume('/a');
   volume.hang();
   await cluster.sim.runFor(2_500);
@@ -50,4 +51,25 @@ test('a broker whose disk hangs is named as the obstacle, until it has recovered
   volume.heal();
   await cluster.sim.runFor(20_000);
   expect([(await check()).status, maintenance.leaderships]).toEqual([200, []]);
+});
+
+test('the restart check counts neither an unreachable broker nor, beside it, one whose disk hangs', async () => {
+  const { cluster, check } = await start();
+  cluster.node('b2').disk.volume('/a').hang();
+  await cluster.sim.runFor(2_500);
+  cluster.sim.network.cut('b1', 'b3');
+  const { body } = await check();
+  expect(body).toMatch(/pair-0: [^"]*broker 2 is silent/);
+  expect(body).toContain('waiting for broker 3 to start');
+});
+
+test('a slow broker leaves maintenance mode at once, and the conditions say why it is not in sync', async () => {
+  const { cluster, durationOf, maintenance } = await start();
+  await durationOf(maintenance.begin());
+  const { disk } = cluster.node('b1');
+  disk.times = { ...disk.times, sync: { minMs: 300, meanMs: 310 } };
+  await cluster.sim.runFor(5_000);
+  expect(await durationOf(maintenance.end())).toBeLessThan(2_000);
+  expect([maintenance.isOn, cluster.leaderOf('pair', 0)]).toEqual([false, 2]);
+  expect(underReplicated(cluster.broker(2).publisher.image)).toMatch(/are not in sync; broker 1 is slow$/);
 });

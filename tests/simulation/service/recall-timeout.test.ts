@@ -21,3 +21,17 @@ test('a shutdown waits half of its timeout for a slow broker that does not catch
   heal();
   await stage.finish();
 });
+
+test('a shutdown also waits for a broker that is recovering from a hung disk', async () => {
+  const brokerSettings = { 'min.insync.replicas': 2 };
+  const stage = await new ServiceStage({ seed: 111, workloads: ['records'], healthyMs: 500, brokerSettings }).start();
+  const { world, sim, victim } = stage;
+  const heal = stage.inject('hung-disk');
+  await sim.runFor(7_000);
+  heal();
+  await sim.runFor(1_000);
+  const sizes: number[] = [];
+  world.control.listen((_topic, _partition, { isr }) => sizes.push(isr.length));
+  await sim.complete(world.stop(`b${(victim % 3) + 1}`));
+  expect(Math.min(...sizes)).toBe(2);
+});

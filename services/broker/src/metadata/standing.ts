@@ -9,7 +9,7 @@ import { concerns } from './slow-reports.ts';
 import { replicaKey } from './znode-codecs.ts';
 
 /** What can speak against a replica, the most serious first. */
-const reasons = ['offline', 'stopping', 'damaged', 'silent', 'impaired', 'slow', 'maintenance'] as const;
+const reasons = ['offline', 'stopping', 'silent', 'damaged', 'impaired', 'slow', 'maintenance'] as const;
 
 export type Reason = (typeof reasons)[number];
 

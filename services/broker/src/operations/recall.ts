@@ -60,8 +60,9 @@ export class Recall {
           const { replicas, state } = partition;
           const isShared = replicas.includes(id) && replicas.includes(this.#options.brokerId);
           if (!isShared || state?.isr.some(({ brokerId }) => brokerId === id)) return true;
-          // A recall does not help a replica that has a more serious fault.
-          return standingOf(image, replicaSetOf(topic.id, index, partition), id).reason !== 'slow';
+          // An impairment may be about to end, but a recall does not help a replica with a more serious fault.
+          const { reason } = standingOf(image, replicaSetOf(topic.id, index, partition), id);
+          return reason !== 'slow' && reason !== 'impaired';
         }),
       ),
     );

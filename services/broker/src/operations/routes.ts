@@ -46,9 +46,12 @@ async function restartAnswer(broker: RestartedBroker, scope: RestartScope): Prom
   const unreachable = conditions().find(({ name }) => name === 'coordinators-unreachable');
   if (unreachable !== undefined) return no(`this broker could not join again: ${unreachable.text}`);
   broker.announceRestart();
-  // A broker that was killed is still registered until its session expires.
+  // A broker that was killed is still registered until its session expires. It stays in the image, because
+  // reports of silence count only among three brokers.
   const silent = await silentBrokers();
-  const brokers = new Map([...image.brokers].filter(([id]) => !silent.has(id)));
+  const brokers = new Map(
+    [...image.brokers].map(([id, each]) => [id, silent.has(id) ? { ...each, stopping: true } : each]),
+  );
   return checkRestart({ image: { ...image, brokers }, brokerId, minIsrOf }, scope);
 }
 
