@@ -515,4 +515,22 @@ export const differences: readonly Difference[] = [
     wrongBecause: 'They got what the failed attempt had made of it.',
     claims: [{ probe: 'consumers', key: 'retry', before: 'changed', after: '{"n":0}' }],
   },
+  {
+    since: '0.8.0',
+    kind: 'corrected result',
+    summary:
+      '`naru apply` refuses a topic in which some partitions have too few replicas, and `naru export` has the highest number.',
+    wrongBecause: 'The command reported no difference, although a partition lacked a replica that the file required.',
+    claims: [
+      { probe: 'apply', key: 'status with too few replicas', before: '0', after: '1' },
+      { probe: 'apply', key: 'exported factor', before: '1', after: '2' },
+    ],
+  },
+  {
+    since: '0.8.0',
+    kind: 'corrected result',
+    summary: 'Brokers describe a numeric setting such as `6.048e+08` by its value.',
+    wrongBecause: 'The description declared the type long for a text that cannot be parsed as one.',
+    claims: [{ probe: 'apply', key: 'described number', before: '6.048e+08', after: '604800000' }],
+  },
 ];
