@@ -18,4 +18,4 @@ jobs:
   kubernetes:
     uses: ./.github/workflows/kind.yml
     with:
-      parts: kubernetes-{install,accepted,rollout,secrets,recovery,to-tls}
+      parts: kubernetes-{install,accepted,rollout,secrets,recovery,to-tls,scaling,gitops}
