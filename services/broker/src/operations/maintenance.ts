@@ -54,7 +54,7 @@ export class MaintenanceMode {
     }, waitMsMax);
   }
 
-  /** Resolves when this broker leads the partitions that a preferred election would now give it, or after 25 seconds. */
+  /** Resolves when this broker leads the partitions that a preferred election would give it, or after 25 seconds. */
   async end(): Promise<void> {
     const { brokerId, publisher, admin, clock, timers, logger } = this.#options;
     logger.info({}, 'leaving maintenance mode');
