@@ -121,7 +121,9 @@ function overridden(
   const { name, synonyms } = entry;
   const stored = config.get(name);
   if (stored === undefined) return entry;
-  const value = canonicalNumber(setting?.type, stored);
+  const number = canonicalNumber(setting?.type, stored);
+  // Kafka's response to CreateTopics keeps the spaces around a number.
+  const value = number === stored.trim() ? stored : number;
   return { ...entry, value, source, synonyms: [{ name, value, source }, ...synonyms] };
 }
 
