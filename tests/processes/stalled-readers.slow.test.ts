@@ -34,7 +34,7 @@ test.skipIf(process.platform !== 'linux')(
     onTestFinished(() => void sockets.map((socket) => socket.destroy()));
     await idle.call(apis.fetch, 11, fetch, 'idle');
 
-    while ((await share()) < 0.85) {
+    while ((await share()) < 0.95) {
       expect(sockets.length, 'the budget notices the sockets').toBeLessThan(600);
       for (let i = 0; i < 20; i++) {
         const socket = connect(port, host).on('error', () => {});

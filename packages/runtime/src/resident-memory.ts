@@ -19,7 +19,7 @@ export interface ResidentMemory {
   count(bytes: number): void;
   /** Returns whether the process has room to fill a buffer of this size. Collects the garbage if that could help. */
   makeRoom(bytes: number, isAllocated: boolean): boolean;
-  /** The peers that have read nothing for this long. Empty unless socket buffers help to fill the container. */
+  /** The peers that have read nothing for this long. Empty unless socket buffers take the container near its limit. */
   stalledPeers(stalledMs: number): Promise<readonly StalledPeer[]>;
   /** Runs a full garbage collection. */
   collect(): void;

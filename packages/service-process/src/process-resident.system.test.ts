@@ -42,25 +42,41 @@ test('a lack of room ends with its cause, although the memory stays resident', (
   expect(resident.neededBytes).toBeLessThan(128 * mebibyte);
 });
 
-test('socket buffers count for as long as they exist', () => {
-  const { state, resident } = start(1_024);
+test('socket buffers refuse nothing and close nobody while the container stays below 90 %', async () => {
+  const decisionsOf = async (heap: number, sockets: number, request: number) => {
+    const { state, resident } = start(1_000);
+    Object.assign(state, { heap, sockets });
+    resident.collect();
+    const fits = [false, true].map((isAllocated) => resident.makeRoom(request * mebibyte, isAllocated));
+    return [resident.neededBytes, resident.isShort, fits, await resident.stalledPeers(0)];
+  };
+  for (let heap = 30; heap < 800; heap += 40)
+    for (const request of [1, 10, 50])
+      for (let sockets = 849 - heap - request; sockets > 0; sockets -= 70)
+        expect(await decisionsOf(heap, sockets, request)).toEqual(await decisionsOf(heap, 0, request));
+});
+
+test('socket buffers that fill the container count for as long as they do', () => {
+  const { state, resident } = start(1_000);
   const withSockets = (sockets: number) => {
     state.sockets = sockets;
     resident.check();
     return [resident.neededBytes / mebibyte, resident.isShort, resident.makeRoom(50 * mebibyte, false)];
   };
-  expect(withSockets(800)).toEqual([880, true, false]);
-  expect(resident.describe()).toContain('sockets 800 MiB');
-  expect(withSockets(0)).toEqual([80, false, true]);
+  expect(withSockets(830)).toEqual([910, true, false]);
+  expect(resident.describe()).toContain('sockets 830 MiB');
+  expect(withSockets(800)).toEqual([80, false, false]);
+  expect(withSockets(700)).toEqual([80, false, true]);
 });
 
 test.each([
-  [30, 237, 0],
-  [800, 5, 0],
-  [500, 237, 1],
-])('with a heap of %i MiB and sockets of %i MiB, %i peers are named', async (heap, sockets, count) => {
-  const { state, resident } = start(1_024);
-  Object.assign(state, { heap, sockets });
+  [{ heap: 880, sockets: 5 }, 0],
+  [{ heap: 650, sockets: 237 }, 1],
+  // Pages that the allocator keeps are not needed, but the kernel charges them.
+  [{ peak: 700, sockets: 237 }, 1],
+])('with %o MiB, %i peers are named', async (sizes, count) => {
+  const { state, resident } = start(1_000);
+  Object.assign(state, sizes);
   resident.collect();
   expect(await resident.stalledPeers(0)).toHaveLength(count);
 });
@@ -89,6 +105,7 @@ test.each<[string, string, Record<string, string>, number]>([
   ['a container', '0::/\n', { 'memory.max': '1000\n', 'memory.stat': stat(70) }, 70],
   ["the host's path", '0::/a\n', { 'memory.max': '1000\n', 'memory.stat': stat(70) }, 70],
   ['a unit', '0::/a\n', { 'a/memory.max': '1000\n', 'a/memory.stat': stat(70), 'memory.stat': stat(900) }, 70],
+  ['a subgroup', '0::/a/b\n', { 'a/memory.max': '1000\n', 'a/memory.stat': stat(70), 'memory.stat': stat(900) }, 70],
   ['no limit', '0::/a\n', { 'a/memory.max': 'max\n', 'a/memory.stat': stat(70) }, 0],
   ['version 1', '4:memory:/\n0::/\n', { 'memory/memory.stat': 'hierarchical_memory_limit 3000\n' }, 0],
 ])('the socket buffers with %s', (_, groups, files, expected) => {

@@ -7,7 +7,7 @@ const ceilingShare = 0.85;
 const overhead = { bytes: 64 * mebibyte, heapFactor: 1.25 };
 /** The interval of the checks assumes that the memory grows no faster. */
 const growthBytesPerMs = mebibyte;
-/** Socket buffers below this share of the limit are not worth a connection. */
+/** Socket buffers below this share of the limit do not justify closing a connection. */
 const minorSocketShare = 0.01;
 
 export interface MemoryUse {
@@ -47,15 +47,20 @@ export class ProcessResident implements ResidentMemory {
   }
 
   get neededBytes(): number {
-    return neededBytes(this.#live);
+    return neededBytes(this.#live) + this.#pressingSocketBytes();
   }
 
   get isShort(): boolean {
-    return this.#chargedBytes >= heapShares.spare * this.limitBytes;
+    return this.#use.anonymousBytes + this.#pressingSocketBytes() >= heapShares.spare * this.limitBytes;
   }
 
   get #chargedBytes(): number {
     return this.#use.anonymousBytes + this.#use.socketBytes;
+  }
+
+  /** Healthy consumers fill socket buffers too, so these count against clients only when the kernel's limit is near. */
+  #pressingSocketBytes(addedBytes = 0): number {
+    return this.#chargedBytes + addedBytes > heapShares.full * this.limitBytes ? this.#use.socketBytes : 0;
   }
 
   get #roomBytes(): number {
@@ -63,8 +68,9 @@ export class ProcessResident implements ResidentMemory {
   }
 
   #fits(bytes: number, isAllocated: boolean): boolean {
-    const { heapBytes, bufferBytes, socketBytes } = this.#use;
+    const { heapBytes, bufferBytes } = this.#use;
     const addedBytes = isAllocated ? 0 : bytes;
+    const socketBytes = this.#pressingSocketBytes(addedBytes);
     // This includes the buffers that are not filled yet, so a request that has begun can usually be completed.
     const allocatedBytes = overhead.bytes + heapBytes + bufferBytes + socketBytes + addedBytes;
     // Other requests are in progress, and decoding and storing them will take memory too.
@@ -95,8 +101,7 @@ export class ProcessResident implements ResidentMemory {
   }
 
   async stalledPeers(stalledMs: number): Promise<readonly StalledPeer[]> {
-    const isFilling = this.neededBytes >= heapShares.filling * this.limitBytes;
-    const wouldHelp = isFilling && this.#use.socketBytes >= minorSocketShare * this.limitBytes;
+    const wouldHelp = this.#pressingSocketBytes() >= minorSocketShare * this.limitBytes;
     return wouldHelp ? this.#source.stalledPeers(stalledMs) : [];
   }
 
@@ -134,7 +139,7 @@ export class ProcessResident implements ResidentMemory {
 
   describe(): string {
     const { heapBytes, bufferBytes, socketBytes } = this.#live;
-    const sizes = [this.neededBytes, this.limitBytes, heapBytes, bufferBytes, socketBytes];
+    const sizes = [neededBytes(this.#live) + socketBytes, this.limitBytes, heapBytes, bufferBytes, socketBytes];
     const [needed, limit, heap, buffers, sockets] = sizes.map((bytes) => `${Math.round(bytes / mebibyte)} MiB`);
     const parts = `heap ${heap}, buffers ${buffers}${socketBytes >= mebibyte ? `, sockets ${sockets}` : ''}`;
     return `the process needs ${needed} of the ${limit} of its container or host (${parts})`;
@@ -142,6 +147,6 @@ export class ProcessResident implements ResidentMemory {
 }
 
 /** An allocator may keep freed memory forever. It also reuses that memory, which must therefore cause no refusal. */
-function neededBytes({ anonymousBytes, heapBytes, bufferBytes, socketBytes }: MemoryUse): number {
-  return socketBytes + Math.min(anonymousBytes, overhead.bytes + overhead.heapFactor * heapBytes + bufferBytes);
+function neededBytes({ anonymousBytes, heapBytes, bufferBytes }: MemoryUse): number {
+  return Math.min(anonymousBytes, overhead.bytes + overhead.heapFactor * heapBytes + bufferBytes);
 }

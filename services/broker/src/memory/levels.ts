@@ -6,7 +6,7 @@ const levels = [
   { name: 'spare', share: heapShares.spare, actions: ['shrink-caches', 'drop-expired-producers'] },
   { name: 'filling', share: heapShares.filling, actions: ['warn', 'tell-neighbours', 'roll-aborts'] },
   // Eviction begins before the refusals, so that new producers are not refused while idle ones could go.
-  { name: 'evicting', share: heapShares.tight - 0.02, actions: ['evict-idle-producers', 'close-stalled-readers'] },
+  { name: 'evicting', share: heapShares.tight - 0.02, actions: ['evict-idle-producers'] },
   { name: 'tight', share: heapShares.tight, actions: ['refuse-large-clients', 'roll-large-segments', 'trim-replays'] },
   { name: 'full', share: heapShares.full, actions: ['postpone-loads', 'drop-replayed-producers'] },
 ] as const;

@@ -61,8 +61,7 @@ export function watchMemory(
     void neighbours.askCoordinators();
   });
   repeat(intervalsMs.walk, function* () {
-    if (budget.demands('close-stalled-readers'))
-      void budget.resident?.stalledPeers(config['response.read.timeout.ms']).then((all) => listeners.closeStalled(all));
+    void budget.resident?.stalledPeers(config['response.read.timeout.ms']).then((all) => listeners.closeStalled(all));
     yield* census.countRest();
     budget.owners.removeSilent(clock.monotonicMs());
     if (budget.demands('shrink-caches')) yield* transactions.markers.releaseForgotten();
