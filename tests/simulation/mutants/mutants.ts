@@ -13,6 +13,7 @@ import { lifecycleMutants } from './lifecycle-mutants.ts';
 import { logMutants } from './log-mutants.ts';
 import { lostFileMutants } from './lost-file-mutants.ts';
 import { membershipMutants } from './membership-mutants.ts';
+import { memoryMutants } from './memory-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { producerMutants } from './producer-mutants.ts';
 import { readMutants } from './read-mutants.ts';
@@ -413,6 +414,7 @@ export const mutants: readonly Mutant[] = [
   ...identityMutants,
   ...faultyNodeMutants,
   ...resourceMutants,
+  ...memoryMutants,
   ...electionMutants,
   ...shareMutants,
   ...scheduleMutants,

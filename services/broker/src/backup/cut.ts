@@ -134,6 +134,7 @@ function* matchReports(
         reported !== undefined && reported.leaderEpoch === leaderEpoch && isCredible(reported, placement);
       // The metadata of the leader may not have shown yet that the partition has remote records.
       const start = logStartOf(placement.state);
+      // Each decoded range has its own copy of the topic id, which would stay in the heap for the whole round.
       const range = isCurrent
         ? { ...reported, topicId: topic.id, startOffset: visibleStart(start, reported.startOffset) }
         : undefined;

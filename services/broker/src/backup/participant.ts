@@ -38,7 +38,8 @@ interface HeldCut {
   readonly attempt: number;
   readonly sinceMs: number;
   readonly hold: Hold;
-  readonly partitions: backupRound.PartitionCut[];
+  /** Freed once the cut is final. An empty list would tell the runner that new partitions had no records. */
+  partitions: backupRound.PartitionCut[] | undefined;
 }
 
 interface JoinedRound {
@@ -89,8 +90,7 @@ export class Participant {
     if (round.kept === undefined) this.#expect(round.pace, request.kept);
     round.pace.spreadMs = request.spreadMs ?? 0;
     if (!request.keepsAll) round.kept = new Map(request.kept.map((each) => [partitionKey(each), each.fromOffset]));
-    // The cut is final, and its report would otherwise stay until the next round.
-    if (!request.keepsAll && round.cut) round.cut = { ...round.cut, partitions: [] };
+    if (!request.keepsAll && round.cut) round.cut.partitions = undefined;
     round.renewedMs = runtime.clock.monotonicMs();
     return { steps: round.steps, isAwaited: round.delay.isAwaited() || round.pace.isDiskFilling };
   }
@@ -118,7 +118,7 @@ export class Participant {
 
   release({ round, attempt }: backupRound.ReleaseCutRequest): backupRound.ReleaseCutResponse {
     const { cut } = this.#joined(round);
-    if (cut?.attempt !== attempt) throw new Error('the broker has missed the cut');
+    if (cut?.attempt !== attempt || cut.partitions === undefined) throw new Error('the broker has missed the cut');
     this.heldMs = Math.min(holdMsMax, this.#options.runtime.clock.monotonicMs() - cut.sinceMs);
     return { wasHeld: cut.hold.release(), partitions: cut.partitions };
   }

@@ -1,0 +1,58 @@
+import type { Mutant } from './mutant.ts';
+
+const guard = 'row 114';
+const memory = 'services/broker/src/memory/';
+const service = 'packages/service-process/src/';
+const ofAdmission = { guard, file: `${memory}admission.ts`, test: `${memory}admission.test.ts` };
+const ofSockets = { guard, file: `${service}process-resident.ts`, test: `${service}process-resident.system.test.ts` };
+
+/** Wrong rules for a lack of memory. */
+export const memoryMutants: readonly Mutant[] = [
+  {
+    name: 'fill-the-heap-with-partitions',
+    line: "if (sizeOf('partitions') !== 0 && !leaves(usageShare)) return { kind: 'partitions', node: thisBroker };",
+    wrong: '',
+    ...ofAdmission,
+  },
+  {
+    name: 'refuse-the-state-of-a-failover',
+    line: 'if (kind === undefined || (growth.isTakenOver && leaves(marginShare))) return undefined;',
+    wrong: 'if (kind === undefined) return undefined;',
+    ...ofAdmission,
+  },
+  {
+    name: 'ignore-socket-buffers',
+    line: 'return this.#use.anonymousBytes + this.#use.socketBytes;',
+    wrong: 'return this.#use.anonymousBytes;',
+    ...ofSockets,
+  },
+  {
+    name: 'refuse-for-harmless-socket-buffers',
+    line: 'return this.#chargedBytes + addedBytes > heapShares.full * this.limitBytes ? this.#use.socketBytes : 0;',
+    wrong: 'return this.#use.socketBytes;',
+    ...ofSockets,
+  },
+  {
+    name: 'count-the-sockets-of-the-host',
+    line: '.findLast((each) => counter.test(read(each)));',
+    wrong: '.find((each) => counter.test(read(each)));',
+    ...ofSockets,
+    file: `${service}memory-limit.ts`,
+  },
+  {
+    name: 'keep-points-in-the-heap',
+    file: 'services/broker/src/backup/core/point-partitions.ts',
+    line: 'const partitions = new PackedMap(packing);',
+    wrong: 'const partitions = new Map();',
+    guard,
+    test: 'services/broker/src/backup/point-partitions.test.ts',
+  },
+  {
+    name: 'report-a-freed-cut-as-empty',
+    file: 'services/broker/src/backup/participant.ts',
+    line: 'if (!request.keepsAll && round.cut) round.cut.partitions = undefined;',
+    wrong: 'if (!request.keepsAll && round.cut) round.cut.partitions = [];',
+    guard,
+    test: 'tests/simulation/backup-rounds/late-release.test.ts',
+  },
+];
