@@ -13,7 +13,7 @@ import { chunks, host, inParallel, patienceMs, retry, Wire } from '../../tests/h
 import { mebibyte, range } from '../../tests/harness/expensive-requests.ts';
 import type { NodeProcess } from '../../tests/harness/node-process.ts';
 import { atMost, type Figure, formatTable } from '../report.ts';
-import { bytesReadBy, costOf } from '../usage.ts';
+import { bytesReadBy } from '../usage.ts';
 
 const partitionsPerTopic = 4;
 const idleBytesMax = 20_000;
@@ -48,16 +48,9 @@ async function measure(partitions: number): Promise<Figure[]> {
     await write();
     await askProbe(broker, 'watch');
     await round(i + 1);
-    figures.push({ name: `${name}: heap`, value: (await askProbe(broker, 'addedHeap')) / mebibyte, unit: 'MiB' });
-    figures.push({
-      name: `${name}: heap and buffers`,
-      value: (await askProbe(broker, 'added')) / mebibyte,
-      unit: 'MiB',
-    });
+    for (const [command, part] of Object.entries({ addedHeap: 'heap', added: 'heap and buffers' }))
+      figures.push({ name: `${name}: ${part}`, value: (await askProbe(broker, command)) / mebibyte, unit: 'MiB' });
   }
-  await write();
-  for (const [i, name] of ['third round', 'round without new records'].entries())
-    figures.push({ name: `${name}: CPU time`, value: (await costOf([pid], () => round(i + 3))).cpuSeconds, unit: 's' });
   return figures;
 }
 
@@ -65,6 +58,6 @@ const [few, many] = [await measure(600), await measure(6_000)];
 const compared = many.map((figure, i) => ({
   ...figure,
   limit: { name: '600 partitions', value: few[i]?.value ?? Number.NaN },
-  aim: figure.unit === 'MiB' ? atMost(2, 'limit') : undefined,
+  aim: atMost(2, 'limit'),
 }));
 console.log(formatTable(compared));
