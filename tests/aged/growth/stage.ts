@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@naru/client';
 import { type Api, apis, type Decoded, type Encodable, type Fields } from '@naru/kafka-protocol';
 import { createRpc, type RpcChannel, type UnaryMethod } from '@naru/rpc';
@@ -95,7 +96,9 @@ export class Stage implements AsyncDisposable {
       const output = readFileSync(join(this.broker.directory, 'output.txt'), 'utf8');
       ended.reject(new Error(`the broker ${this.broker.reason}\n${/^FATAL.*/m.exec(output) ?? output.slice(-2_000)}`));
     }, 500);
-    return await Promise.race([ended.promise, work()]);
+    // A connection fails before the end of its broker is noticed, which is the better explanation.
+    const worked = work().catch((error) => sleep(2_000).then(() => Promise.reject(error)));
+    return await Promise.race([ended.promise, worked]);
   }
 
   /** The settings apply until the next restart. */

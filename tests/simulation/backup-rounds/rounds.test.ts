@@ -1,6 +1,7 @@
 import { objectKey, pointName } from '@naru/broker/backup';
 import { openSession } from '@naru/coordinator-client';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { MemoryBudget } from '../../../services/broker/src/memory/budget.ts';
 import { encodeBroker } from '../../../services/broker/src/metadata/znode-codecs.ts';
 import { backupWorld, range, topic, url } from './backup-world.ts';
 
@@ -227,4 +228,16 @@ test('points are complete while topics are created all the time and a broker is 
   expect((await round()).problem).toBeUndefined();
   isCreating = false;
   await run(creating);
+});
+
+test('rounds without room in the heap say so, and continue by themselves when there is room', async () => {
+  const { sim, send, enable, state, values } = await backupWorld();
+  await send(3);
+  const check = vi.spyOn(MemoryBudget.prototype, 'checkRoomForRound').mockImplementation(() => {
+    throw new Error('no room');
+  });
+  const failed = await enable().finally(() => check.mockRestore());
+  expect([failed.problem, failed.point]).toEqual(['no room', undefined]);
+  await sim.runUntil(() => state().complete !== undefined, 10_000);
+  expect(await values()).toEqual([0, 1, 2]);
 });

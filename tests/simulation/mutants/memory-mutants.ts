@@ -4,6 +4,7 @@ const guard = 'row 114';
 const memory = 'services/broker/src/memory/';
 const service = 'packages/service-process/src/';
 const ofAdmission = { guard, file: `${memory}admission.ts`, test: `${memory}admission.test.ts` };
+const ofBackup = { guard, file: `${memory}budget.ts`, test: 'services/broker/src/observability/memory-census.test.ts' };
 const ofSockets = { guard, file: `${service}process-resident.ts`, test: `${service}process-resident.system.test.ts` };
 
 /** Wrong rules for a lack of memory. */
@@ -19,6 +20,30 @@ export const memoryMutants: readonly Mutant[] = [
     line: 'if (kind === undefined || (growth.isTakenOver && leaves(marginShare))) return undefined;',
     wrong: 'if (kind === undefined) return undefined;',
     ...ofAdmission,
+  },
+  {
+    name: 'keep-no-room-for-records',
+    line: 'return bytes === 0 || this.#heap === undefined ? 0 : bytes + this.#hiddenBytes + laterCodeBytes;',
+    wrong: 'return bytes;',
+    ...ofBackup,
+  },
+  {
+    name: 'keep-room-without-a-backup',
+    line: 'const bytes = this.backupBytes();',
+    wrong: 'const bytes = this.backupBytes() || 1;',
+    ...ofBackup,
+  },
+  {
+    name: 'refuse-a-round-for-garbage',
+    line: 'if (!fits()) resident.collect();',
+    wrong: '',
+    ...ofBackup,
+  },
+  {
+    name: 'begin-a-round-in-a-full-heap',
+    line: 'if (fits()) return;',
+    wrong: 'return;',
+    ...ofBackup,
   },
   {
     name: 'ignore-socket-buffers',

@@ -20,6 +20,7 @@ export interface BackupContext {
   readonly znode: BackupZnode;
   readonly storeOf: (state: Pick<BackupState, 'url' | 'id'>) => BackupStore;
   readonly newSpool: (user: 'round' | 'move') => Spool;
+  readonly memory: { checkRoomForRound(): void };
   readonly points: PointCache;
   readonly spreadMsMax: () => number;
   /** Aborts when the broker stops. */

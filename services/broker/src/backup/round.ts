@@ -45,6 +45,7 @@ export class Round {
   }
 
   async #savePoint(): Promise<Change> {
+    this.#context.memory.checkRoomForRound();
     const state = this.#state;
     const store = this.#context.storeOf(state);
     // The listing comes first, so that a store that is down delays neither acknowledgements nor removals.

@@ -42,7 +42,7 @@ export interface Neighbours {
 export interface Situation extends Pressure {
   /** What remains below `heapShares.full`, without any reserve. */
   readonly freeBytes: number;
-  /** What the existing partitions will add when all have records and a backup runs. */
+  /** What the existing partitions will add when all have records and a round runs. It is 0 without a backup. */
   readonly latentBytes: number;
   readonly owners: Pick<Owners, 'largestBytes' | 'largestMetadataBytes'>;
   readonly neighbours: Neighbours;
@@ -97,9 +97,10 @@ export function shortageOf(
   const exceedsCoordinator = (usedShare: number): boolean =>
     isMetadata(kind) && heldBytes >= refusedBytes(usedShare, owners.largestMetadataBytes);
   const afterwards = { limitBytes, share: share + addedBytes / limitBytes, roomBytes: roomBytes - addedBytes };
-  // Neither records nor the backup can be refused later, so partitions need that room now.
-  const keptBytes = heldBytes > largeBytes(afterwards, true) ? usageShare * limitBytes : 0;
-  if (kind === 'partitions' && freeBytes - addedBytes - latentBytes < keptBytes) return { kind, node: thisBroker };
+  // Records cannot be refused later, and must not take the room of the backup.
+  const keptShare = heldBytes > largeBytes(afterwards, true) ? usageShare : 0;
+  if (kind === 'partitions' && latentBytes > 0 && !leaves(keptShare + latentBytes / limitBytes))
+    return { kind, node: thisBroker };
   const node =
     (exceedsBroker(afterwards) && thisBroker) ||
     neighbours.brokers.find((each) => exceedsBroker(each) && each.mayHold(growth))?.name ||

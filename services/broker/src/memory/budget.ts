@@ -13,6 +13,8 @@ const noiseShare = 0.05;
 const transientShare = 0.03;
 /** The code for records and for the backup, which V8 compiles when it first runs. */
 const laterCodeBytes = 4_000_000;
+/** V8 ends a process whose collections free too little, which happens some way below its limit. */
+const roundShareMax = 0.94;
 const fullMsMin = 45_000;
 const kinds = Object.keys(stateKinds) as StateKind[];
 
@@ -44,6 +46,7 @@ export class MemoryBudget {
   promisedBytes = (): number => 0;
   /** The part of the estimates for the first records of logs that are still empty. It may walk the logs. */
   unwrittenBytes = (): number => 0;
+  /** The heap that a round of the backup takes, or 0 while the backup is not enabled. */
   backupBytes = (): number => 0;
   /** The measured heap that only `unwrittenBytes` explains. It becomes `other` as the records arrive. */
   #hiddenBytes = 0;
@@ -73,7 +76,20 @@ export class MemoryBudget {
   }
 
   get latentBytes(): number {
-    return this.#hiddenBytes + this.backupBytes() + (this.#heap === undefined ? 0 : laterCodeBytes);
+    const bytes = this.backupBytes();
+    return bytes === 0 || this.#heap === undefined ? 0 : bytes + this.#hiddenBytes + laterCodeBytes;
+  }
+
+  /** Partitions that were admitted before the backup was enabled may have left no room for a round. */
+  checkRoomForRound(): void {
+    const [heap, resident] = [this.#heap, this.resident];
+    if (heap === undefined || resident === undefined) return;
+    const fits = (): boolean => heap.liveBytes + this.backupBytes() <= roundShareMax * heap.limitBytes;
+    // The last measurement may include the previous round.
+    if (!fits()) resident.collect();
+    if (fits()) return;
+    const use = `${mebibytes(heap.liveBytes)} of ${mebibytes(heap.limitBytes)} are in use`;
+    throw new Error(`the heap of the broker that runs the backup is full (${use}); raise it, or delete unused topics`);
   }
 
   /** `bytes` is called several times a second, and must not walk the collection. */

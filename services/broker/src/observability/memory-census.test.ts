@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import type { Heap } from '@naru/runtime';
+import { expect, test, vi } from 'vitest';
 import { MemoryBudget } from '../memory/budget.ts';
 import { emptyImage, type TopicImage } from '../metadata/metadata-image.ts';
 import { type CountedParts, MemoryCensus } from './memory-census.ts';
@@ -35,35 +36,58 @@ test.for([
   expect(budget.bytesOf('partitions')).toBeGreaterThan(4e7);
 });
 
-test.each([96, 128, 256, 400])(
-  'the empty partitions that fill %i MiB have room for records and the backup',
-  (heapMiB) => {
-    // As measured on a real broker.
-    const bytes = { broker: 24.5e6, usedBroker: 28.5e6, empty: 12_200, written: 15_400, backedUp: 16_000 };
-    const heap = { limitBytes: heapMiB * 1_048_576, liveBytes: 0, onCollected: () => {}, refresh: () => {} };
-    const budget = new MemoryBudget(heap.limitBytes, { monotonicMs: () => 0 }, heap);
-    const logs = { count: 0, logs: [] as object[] };
-    let image = emptyImage;
-    const census = new MemoryCensus(budget, {
-      brokerId: 1,
-      image: () => image,
-      logs,
-      ...unused,
-    } as unknown as CountedParts);
-    const topic = { partitions: Array(100).fill({ replicas: [1] }) } as unknown as TopicImage;
-    const refusalOf = (principal: string, count: number) =>
-      budget.admit({ principal, host: '' }, { resource: '', bytes: { partitions: count * bytes.written } });
-    while (refusalOf('large', 100) === undefined) {
-      logs.count = logs.logs.push(...Array(100).fill({ sizeBytes: 0 }));
-      image = { ...image, topics: image.topics.with(new Map([[`topic-${logs.count}`, topic]])) };
-      heap.liveBytes = bytes.broker + logs.count * bytes.empty;
-      Array.from(census.countMetadata());
-      budget.reconcile();
-      budget.update();
-    }
-    const share = (bytes.usedBroker + logs.count * bytes.backedUp) / heap.limitBytes;
-    expect(share).toBeLessThan(0.851);
-    expect(share).toBeGreaterThan(0.83);
-    expect(refusalOf('small', 50)).toBeUndefined();
-  },
-);
+/** As measured on a real broker. */
+const bytes = { broker: 24.5e6, usedBroker: 28.5e6, empty: 12_200, written: 15_400, backedUp: 16_000 };
+
+/** One client creates empty partitions until it is refused. */
+function filled(heapMiB: number, isEnabled: boolean) {
+  const limitBytes = heapMiB * 1_048_576;
+  const resident = { neededBytes: 0, limitBytes, collect: vi.fn() };
+  const heap = { limitBytes, liveBytes: 0, resident, onCollected: () => {}, refresh: () => {} };
+  const budget = new MemoryBudget(limitBytes, { monotonicMs: () => 0 }, heap as unknown as Heap);
+  const [logs, backup] = [{ count: 0, logs: [] as object[] }, { isEnabled }];
+  let image = { ...emptyImage, backup };
+  const census = new MemoryCensus(budget, {
+    brokerId: 1,
+    image: () => image,
+    logs,
+    ...unused,
+  } as unknown as CountedParts);
+  const topic = { partitions: Array(100).fill({ replicas: [1] }) } as unknown as TopicImage;
+  const refusalOf = (principal: string, count: number) =>
+    budget.admit({ principal, host: '' }, { resource: '', bytes: { partitions: count * bytes.written } });
+  while (refusalOf('large', 100) === undefined) {
+    logs.count = logs.logs.push(...Array(100).fill({ sizeBytes: 0 }));
+    image = { ...image, topics: image.topics.with(new Map([[`topic-${logs.count}`, topic]])) };
+    heap.liveBytes = bytes.broker + logs.count * bytes.empty;
+    Array.from(census.countMetadata());
+    budget.reconcile();
+    budget.update();
+  }
+  return { budget, heap, backup, count: logs.count, refusalOf };
+}
+
+test.each([96, 128, 256, 400])('with a backup, the partitions in %i MiB have room for records and a round', (size) => {
+  const { heap, count, refusalOf } = filled(size, true);
+  const share = (bytes.usedBroker + count * bytes.backedUp) / heap.limitBytes;
+  expect(share).toBeLessThan(0.851);
+  expect(share).toBeGreaterThan(0.83);
+  expect(refusalOf('small', 50)).toBeUndefined();
+});
+
+test.each([96, 128, 256, 400])('without a backup, partitions fill three quarters of %i MiB', (size) => {
+  const { budget } = filled(size, false);
+  expect(budget.share + (100 * bytes.written) / budget.limitBytes).toBeGreaterThanOrEqual(0.75);
+});
+
+test('a backup that is enabled later has no rounds while records have taken their room', () => {
+  const { budget, heap, backup, count } = filled(128, false);
+  backup.isEnabled = true;
+  budget.checkRoomForRound();
+  heap.liveBytes = bytes.usedBroker + count * bytes.written;
+  expect(() => budget.checkRoomForRound()).toThrow('is full (119 MiB of 128 MiB are in use)');
+  heap.resident.collect.mockImplementation(() => {
+    heap.liveBytes = 0.9 * heap.limitBytes;
+  });
+  budget.checkRoomForRound();
+});

@@ -57,6 +57,7 @@ export function prepareBackup(
     publisher,
     peers: replication.peers,
     znode: new BackupZnode(() => membership.session),
+    memory: broker.memory,
     points: new PointCache(runtime.clock),
     spreadMsMax: () => dynamic.get('backup.spread.max.ms'),
     storeOf: ({ url, id }) => {
