@@ -101,7 +101,7 @@ async function execute(plan: Plan, step: Step, options: ApplyOptions): Promise<C
     const first = open[0] as Change;
     const sending = step.send(open, false).catch((error: Error) =>
       // Over Kafka's protocol, the client holds a request back during a throttle, even beyond its timeout.
-      error.message.includes(quotaName)
+      [error, error.cause].some((each) => each instanceof ThrottlingQuotaExceededError)
         ? open.map(() => ({ error: new ThrottlingQuotaExceededError(error.message) }))
         : error,
     );
@@ -120,7 +120,7 @@ async function execute(plan: Plan, step: Step, options: ApplyOptions): Promise<C
     }
     if (throttled.length === 0 || plan.mistakes.length > 0) break;
     if (throttled.length < open.length) progressAtMs = runtime.clock.monotonicMs();
-    // A broker whose memory is full returns the same error, and time rarely helps it.
+    // A broker whose memory is full returns the same code, and time rarely helps it. Only the text differs.
     const reason = outcomes.find((outcome) => outcome?.error)?.error?.message ?? '';
     const isQuota = reason.includes(quotaName);
     const waitMs = isQuota ? Math.max(quotaWaitMs, timeoutMs) : timeoutMs;

@@ -69,6 +69,15 @@ test.each(['[', '{', '{a: ', '[a: ', '- ', '? ', '- ? ', '&a [', 'a: ', ']'])(
   },
 );
 
+test.each(['[[[]]],', '{},', 'a,', ','])('an endless list of %j is refused near its start', (item) => {
+  const [mistake = ''] = mistakesOf(`x-a: [${`${item.repeat(1_000)}\n `.repeat(100)}]`);
+  expect(mistake).toMatch(/^1?\d: .*empty/);
+});
+
+test.each(['t1,', '{name: a},', '*a,'])('a long list of %j is accepted', (item) => {
+  expect(mistakesOf(`topics:\nx-a: [&a a,${item.repeat(11_000)}]`)).toEqual([]);
+});
+
 test.each<(levels: number) => string>([
   (levels) => `${'['.repeat(levels)}a${']'.repeat(levels)}`,
   (levels) => `${'- '.repeat(levels)}a`,

@@ -12,12 +12,16 @@ import {
   type YAMLError,
 } from 'yaml';
 
-/** The parser needs about a hundred times the size of its input. */
+/** The parser needs about 250 times the size of its input. */
 export const fileBytesMax = 4 * 1024 * 1024;
 /** The size of a file with its aliases expanded: one for each value and each character. */
 const expandedMax = 2 * fileBytesMax;
 const depthMax = 16;
 const tooDeep = `the values are nested too deeply; the limit is ${depthMax} levels`;
+/** Each of these begins a collection or an item. A real file has at least two characters of text for each. */
+const indicators = new Set('[{,-?');
+const bareIndicatorsMax = 10_000;
+const tooSparse = 'too many lists, mappings or items are empty or nearly so; check the program that wrote the file';
 
 /** The reason why a line of the file cannot be applied. */
 export class Mistake extends Error {
@@ -50,10 +54,11 @@ export function parseValues(text: string): Value[] {
   });
 }
 
-/** Checks the depth while the syntax tree grows, because each level takes about a kilobyte. */
+/** Checks the syntax tree while it grows, because each collection or item takes about a kilobyte. */
 function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
   const parser = new Parser(lines.addNewLine);
   lines.addNewLine(0);
+  let bareIndicators = 0;
   for (const lexeme of new Lexer().lex(text)) {
     for (const token of parser.next(lexeme)) {
       yield token;
@@ -62,6 +67,8 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
     }
     // The stack also has the document and the value at depth 0.
     if (parser.stack.length > depthMax + 2) throw new Mistake(lines.linePos(parser.offset), tooDeep);
+    bareIndicators = Math.max(0, bareIndicators + (indicators.has(lexeme) ? 1 : -Math.floor(lexeme.trim().length / 2)));
+    if (bareIndicators > bareIndicatorsMax) throw new Mistake(lines.linePos(parser.offset), tooSparse);
   }
   yield* parser.end();
 }
