@@ -309,7 +309,7 @@ const settings: readonly Difference[] = [
   },
   {
     subject: 'The value of an override',
-    naru: 'As it was written',
+    naru: 'As it was written, except that a number such as `6.048e+08` is described by its value',
     kafka: 'In a canonical form, such as `false` for `FALSE`',
     mismatches: [
       /\.value: ( (\d+) {2}instead of \2|FALSE instead of false|1 instead of 1\.0)$/,
