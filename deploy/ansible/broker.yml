@@ -90,14 +90,20 @@
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    unready_brokers: "{{ broker_states | default([]) | rejectattr('is_pending') | rejectattr('is_ready') | list }}"
   tasks:
-    - name: Wait for the brokers that were not ready
+    # The following steps may be the remedy, such as a lower retention or a rebalance for a full disk.
+    - name: Warn of started brokers that were not ready
+      ansible.builtin.debug:
+        msg: Broker {{ item }} runs, but was NOT READY. See sudo journalctl -u naru-broker@{{ item }}
+      loop: "{{ unready_brokers | selectattr('serves') | map(attribute='id') | list }}"
+
+    - name: Wait for the brokers that have not started
       ansible.builtin.include_role:
         name: broker
         tasks_from: wait-ready
-      loop: >-
-        {{ broker_states | default([]) | rejectattr('is_pending') | rejectattr('is_ready') | map(attribute='number')
-           | list }}
+      loop: "{{ unready_brokers | rejectattr('serves') | map(attribute='number') | list }}"
       loop_control:
         loop_var: broker_number
       when: not (ansible_check_mode or is_restoring | default(false) | bool)

@@ -24,6 +24,7 @@ export async function checkMistakes(cluster: Cluster, results: Results): Promise
   await checkLimit(cluster, expect, results);
   await checkForeignInput(cluster, expect, results);
   await checkLostHosts(cluster, expect);
+  await checkUnreadyBrokers(cluster, expect, results);
 }
 
 const flagIn = (advice: string): string => /add (-e \w+=true)/.exec(advice)?.[1] ?? '--no-advice';
@@ -85,7 +86,18 @@ async function checkLostHosts(cluster: Cluster, expect: Expect): Promise<void> {
   await expect('the inventory after its advice', 'checks', 'succeeds', oneCoordinator);
   const brief = `-e wait_seconds=2 --limit ${third.name}`;
   await expect('a coordinator outside of the quorum', `coordinator ${brief}`, /did not become ready/);
-  await first.must('systemctl stop naru-coordinator');
+}
+
+async function checkUnreadyBrokers(cluster: Cluster, expect: Expect, results: Results): Promise<void> {
+  const [first, , third] = cluster.hosts as [Host, Host, Host];
+  for (const host of cluster.hosts) await host.must('systemctl stop naru-coordinator');
   await third.must('systemctl kill --signal KILL naru-broker@3; systemctl restart naru-broker@3');
-  await expect('a running broker that is not ready', `broker ${brief},${first.name}`, /did not become ready/);
+  const line = `broker -e wait_seconds=2 --limit ${third.name},${first.name}`;
+  await expect('a broker that does not start', line, /Broker 3 .*did not become ready/);
+  const { output } = await cluster.play('broker', '-ewait_seconds=2', '--limit', first.name);
+  results.check(
+    'a started broker that is not ready causes a warning',
+    output.includes('NOT READY'),
+    output.slice(-400),
+  );
 }
