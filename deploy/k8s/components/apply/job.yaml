@@ -39,7 +39,7 @@ spec:
                 second=/run/secrets/naru-users/admin
                 if [ -e $second ] && [ "$(cat $second)" != "$(cat /run/secrets/naru-admin/password)" ]; then
                   echo "Remove the entry admin from the Secret naru-users. A second password would lock out the tools." >&2
-                  exit 1
+                  if grep -Eq 'name\W+admin([^[:alnum:]_.-]|$)' cluster.yaml; then exit 1; fi
                 fi
                 # These files override passwordFile and passwordEnv, so cluster.yaml cannot change the password either.
                 find -L /run/secrets/naru-users -maxdepth 1 -type f -exec ln -st /run/passwords {} +

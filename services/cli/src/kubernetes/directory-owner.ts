@@ -1,5 +1,5 @@
-// The directory of `secrets` belongs to one namespace of one Kubernetes cluster. Whoever can read the Secrets of a
-// second namespace would otherwise have the passwords and the CA of the first.
+// The directory of `secrets` belongs to one namespace of one Kubernetes cluster. Otherwise, read access to the Secrets
+// of a second namespace would disclose the passwords and the CA key of the first.
 import type { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

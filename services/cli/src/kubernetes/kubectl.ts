@@ -95,3 +95,8 @@ export function asKubectlError(error: unknown): KubectlError {
   if (error instanceof KubectlError) return error;
   throw error;
 }
+
+/** Whether a message of kubectl says that the user lacks a permission. */
+export function isForbidden(message: string): boolean {
+  return /\(Forbidden\)| is forbidden: User /.test(message);
+}

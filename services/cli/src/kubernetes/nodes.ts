@@ -53,7 +53,7 @@ interface ContainerStatus {
   readonly restartCount: number;
   readonly state: {
     readonly running?: object;
-    readonly terminated?: object;
+    readonly terminated?: { readonly finishedAt?: string };
     readonly waiting?: { readonly reason?: string; readonly message?: string };
   };
 }
@@ -61,6 +61,7 @@ interface ContainerStatus {
 export interface Pod extends KubernetesObject {
   readonly spec: PodSpec;
   readonly status: {
+    readonly phase?: string;
     readonly conditions?: readonly { readonly type: string; readonly status: string; readonly message?: string }[];
     readonly containerStatuses?: readonly ContainerStatus[];
     readonly initContainerStatuses?: readonly ContainerStatus[];

@@ -24,7 +24,9 @@ export async function checkSecrets(
   const secrets = await SecretSet.read(kubectl, names).catch(asKubectlError);
   if (secrets instanceof KubectlError) return;
   const conflict = objects.some(isApplyJob) ? adminConflict(kubectl, secrets) : undefined;
-  if (conflict !== undefined) throw new CommandError(conflict);
+  const listsAdmin = objects.some(({ data }) => /name\W+admin(?![\w.-])/.test(data?.['cluster.yaml'] ?? ''));
+  if (conflict !== undefined && listsAdmin) throw new CommandError(conflict);
+  if (conflict !== undefined) remark(`WARNING: ${conflict}`);
   const create = naruCommand(
     kubectl,
     'secrets',
@@ -37,7 +39,7 @@ export async function checkSecrets(
     throw new CommandError(`naru-broker-${spec.replicas} has no certificate. Create it first:${create}`);
 }
 
-/** Kubernetes does not accept a StorageClass in a StatefulSet that already exists. */
+/** Only warns, because the volumes or the class may be created after the claims. */
 export async function checkStorage(
   kubectl: Kubectl,
   objects: readonly KubernetesObject[],
@@ -56,8 +58,8 @@ export async function checkStorage(
         ? !spec?.storageClassName
         : name.startsWith('data-naru-');
   if ([...objects, ...existing].some(providesVolume)) return;
-  throw new CommandError(
-    'the claims name no StorageClass, and the cluster has no default, so no pod would receive a volume. ' +
-      'Name a class as in docs/operations/kubernetes.md#storage',
+  remark(
+    'WARNING: the claims name no StorageClass, and the cluster has no default. The pods wait until it has a default ' +
+      'class or matching volumes. To name a class instead, see docs/operations/kubernetes.md#storage',
   );
 }

@@ -1,5 +1,4 @@
 import { CommandError } from '../command.ts';
-import { remark } from '../flags.ts';
 import { naruCommand, whileInterruptible } from './advice.ts';
 import { dueKustomization, followApplyJob, isApplyJob, runApplyJob } from './apply-job.ts';
 import type { Kubectl, KubernetesObject } from './kubectl.ts';
@@ -22,7 +21,7 @@ import { askInPod } from './restart-check.ts';
 import { checkBrokerCount, checkCoordinatorCount, removeBrokers } from './scaling.ts';
 import { clearTemplates } from './stopped-nodes.ts';
 import { pause, resume } from './update-strategy.ts';
-import { awaitPartitions, serviceTrouble } from './verification.ts';
+import { awaitPartitions, awaitService, findServices, type Service } from './verification.ts';
 import { report, type Target, waitUntil } from './waiting.ts';
 
 const restartedAt = 'kubectl.kubernetes.io/restartedAt';
@@ -31,11 +30,12 @@ interface Plan {
   /** Empty without a kustomization. */
   readonly objects: readonly KubernetesObject[];
   readonly before: readonly NodeSet[];
+  readonly services: readonly Service[];
   readonly brokerCount: number;
   readonly restartsAll: boolean;
 }
 
-/** What the user is told if the command ends now. */
+/** The message for a failure or an interruption at the current step. */
 interface Progress {
   state: string;
   /** The command that finishes the work. */
@@ -79,7 +79,7 @@ async function check(kubectl: Kubectl, directory: string | undefined, restartsAl
   }
   if (before.length === 0) await checkStorage(kubectl, objects, wanted);
   await checkSecrets(kubectl, objects, setOf('broker'));
-  return { objects, before, brokerCount, restartsAll };
+  return { objects, before, services: await findServices(kubectl, objects), brokerCount, restartsAll };
 }
 
 async function execute(target: Target, plan: Plan, progress: Progress): Promise<void> {
@@ -96,7 +96,8 @@ async function execute(target: Target, plan: Plan, progress: Progress): Promise<
   progress.state = `The rollout is paused.${dueJob}`;
   await replacePods(target, before);
   const checkUnchanged = async (): Promise<void> => {
-    if (requestIn(plan, await readNodeSets(kubectl)) === requestIn(plan, requested)) return;
+    const current = await readNodeSets(kubectl);
+    if (hasRequest(plan, current[0].set, requested[0].set) && hasRequest(plan, current[1].set, brokers.set)) return;
     Object.assign(progress, { state: 'The pods may differ from the request.', command: target.again() });
     throw new CommandError('someone else, or a tool such as Argo CD, has changed the StatefulSets during the rollout');
   };
@@ -117,9 +118,7 @@ async function execute(target: Target, plan: Plan, progress: Progress): Promise<
   if (before.length === 0)
     await checkCoordinatorCount(kubectl, (await readNodeSets(kubectl))[0], requested[0].set.spec.replicas);
   await awaitPartitions(target);
-  // The users of the services can be created only after the installation.
-  if (before.length > 0) await waitUntil(target, () => serviceTrouble(kubectl, objects));
-  else await serviceTrouble(kubectl, objects).then((trouble) => trouble && remark(`So far, ${trouble}.`));
+  for (const service of plan.services) await awaitService(target, service, before.length === 0);
   await checkUnchanged();
   report('All coordinators and brokers are up to date and ready.');
 }
@@ -135,11 +134,17 @@ async function change(target: Target, { objects, before, brokerCount, restartsAl
   for (const { set } of await readNodeSets(kubectl)) await pause(kubectl, set, restartsAll ? restart : {});
 }
 
-/** The part of the StatefulSets that this command has asked for. */
-function requestIn({ objects, restartsAll }: Plan, sets: readonly NodeSet[]): string {
-  const specs = sets.map(({ set }) => set.spec);
-  if (objects.length > 0) return JSON.stringify(specs.map(({ replicas, template }) => [replicas, template]));
-  return restartsAll ? specs.map(({ template }) => template.metadata?.annotations?.[restartedAt]).join() : '';
+/** Whether a StatefulSet still has the requested state. A further annotation or a later restart undoes nothing. */
+function hasRequest({ objects, restartsAll }: Plan, current: StatefulSet, requested: StatefulSet): boolean {
+  const annotationsOf = ({ spec }: StatefulSet): Record<string, string> => spec.template.metadata?.annotations ?? {};
+  const { [restartedAt]: time = '', ...annotations } = annotationsOf(requested);
+  if (restartsAll && !(Date.parse(annotationsOf(current)[restartedAt] ?? '') >= Date.parse(time))) return false;
+  const [now, then] = [current, requested].map((set) => {
+    const { replicas, template } = set.spec;
+    const values = Object.keys(annotations).map((key) => annotationsOf(set)[key]);
+    return JSON.stringify([replicas, template.spec, template.metadata?.labels, values]);
+  });
+  return objects.length === 0 || now === then;
 }
 
 /** The time limit applies to each pod. */

@@ -306,3 +306,12 @@ test('the advice of every other refusal works', async () => {
   await followRefusal(['--dir=empty'], 'the cluster is running');
   expectTrustedBy(entry('naru-ca', 'ca.pem'));
 });
+
+test('a script that has already stored a password for admin still renews the certificates', async () => {
+  await secrets();
+  stored['naru-users'] = { admin: btoa('second') };
+  const { fingerprint } = certificate(1);
+  await secrets('--user=admin', '--renew');
+  expect(certificate(1).fingerprint).not.toBe(fingerprint);
+  expect(output).toMatch(/WARNING.*second password/);
+});

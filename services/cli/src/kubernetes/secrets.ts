@@ -31,18 +31,19 @@ export interface SecretOptions extends CertificateOptions {
 /** Creates what is missing, and renews certificates. It never changes a password or removes an entry. */
 export async function updateSecrets(kubectl: Kubectl, options: SecretOptions): Promise<void> {
   const { directory, users, again } = options;
-  if (users.includes('admin')) {
-    throw new CommandError(
-      'the password of admin is in the Secret naru-admin, and a second one would lock out the tools. ' +
-        `cluster.yaml may list admin without one. Run:${again({ user: users.filter((user) => user !== 'admin') })}`,
-    );
-  }
   const passwords = [
     { secret: 'naru-admin', folder: directory, keys: ['password'] },
     { secret: 'naru-metrics', folder: directory, keys: ['token'] },
     { secret: 'naru-users', folder: join(directory, 'users'), keys: users },
   ];
   const secrets = await SecretSet.read(kubectl, [...certificateSecrets, ...passwords.map(({ secret }) => secret)]);
+  // A script that has already stored this entry must still be able to renew the certificates.
+  if (users.includes('admin') && secrets.get('naru-users', 'admin') === undefined) {
+    throw new CommandError(
+      'the password of admin is in the Secret naru-admin, and a second one would lock out the tools. ' +
+        `cluster.yaml may list admin without one. Run:${again({ user: users.filter((user) => user !== 'admin') })}`,
+    );
+  }
   const self = await ownerOf(kubectl);
   const other = options.reuses ? undefined : otherOwner(directory, self, secrets);
   if (other !== undefined) {
@@ -90,7 +91,7 @@ export function adminConflict(kubectl: Kubectl, secrets: SecretSet): string | un
   const [first, second] = [secrets.get('naru-admin', 'password'), secrets.get('naru-users', 'admin')];
   if (!first || !second || `${first}`.trimEnd() === `${second}`.trimEnd()) return undefined;
   return (
-    'the Secret naru-users has a second password for admin, which locks out the tools. Remove it, and ' +
+    'the Secret naru-users has a second password for admin, which can lock out the tools. Remove it, and ' +
     'restart a broker, which restores the password of naru-admin:' +
     kubectlCommand(kubectl, 'patch', 'secret', 'naru-users', '--type=merge', '--patch', '{"data":{"admin":null}}') +
     ['stop', 'start'].map((action) => naruCommand(kubectl, action, 'naru-broker-1')).join('')

@@ -5,7 +5,7 @@ import type { Kubectl, KubernetesObject } from './kubectl.ts';
 import { isNodeSet, readNodeSets } from './nodes.ts';
 import { partitionTrouble, toolArguments } from './partitions.ts';
 import { checkBrokerCount } from './scaling.ts';
-import { type Target, waitUntil } from './waiting.ts';
+import { graceMs, type Target, type Trouble, waitUntil } from './waiting.ts';
 
 /** A restarted broker has usually caught up after this many polls. A removed one never does. */
 const pollsUntilSuspicion = 5;
@@ -15,7 +15,7 @@ interface Workload extends KubernetesObject {
   readonly spec: {
     readonly replicas: number;
     readonly paused?: boolean;
-    readonly updateStrategy?: { readonly type?: string };
+    readonly updateStrategy?: { readonly type?: string; readonly rollingUpdate?: { readonly partition?: number } };
   };
   readonly status?: Readonly<Record<string, number>>;
 }
@@ -23,36 +23,61 @@ interface Workload extends KubernetesObject {
 export async function awaitPartitions(target: Target): Promise<void> {
   const { kubectl } = target;
   let polls = 0;
+  let trouble: Trouble | undefined;
+  const checkCount = async (): Promise<void> => {
+    const [, brokers] = await readNodeSets(kubectl);
+    await checkBrokerCount(kubectl, brokers, brokers.set.spec.replicas);
+  };
   await waitUntil(target, async () => {
     const [coordinators, brokers] = await readNodeSets(kubectl);
-    const trouble = await partitionTrouble(kubectl, brokers.nodes);
-    if (trouble === undefined) return coordinators.nodes.find(({ state }) => state !== 'ready')?.description;
-    if (++polls < pollsUntilSuspicion) return trouble;
-    if (polls % pollsBetweenChecks === pollsUntilSuspicion)
-      await checkBrokerCount(kubectl, brokers, brokers.set.spec.replicas);
-    return `${trouble}. The doctor names the cause:${kubectlCommand(kubectl, ...toolArguments(brokers.nodes, 'doctor'))}`;
+    const unready = coordinators.nodes.find(({ state }) => state !== 'ready');
+    if (unready !== undefined) return unready.description;
+    trouble = await partitionTrouble(kubectl, brokers.nodes);
+    if (trouble === undefined || ++polls < pollsUntilSuspicion) return trouble;
+    if (polls % pollsBetweenChecks === pollsUntilSuspicion) await checkCount();
+    const doctor = kubectlCommand(kubectl, ...toolArguments(brokers.nodes, 'doctor'));
+    return { ...trouble, text: `${trouble.text}. The doctor names the cause:${doctor}` };
   });
+  // Replicas on a removed broker are never tolerated.
+  if (trouble !== undefined) await checkCount();
 }
 
-/** Returns undefined when Kubernetes has replaced the pods of Connect and the schema registry, and they are ready. */
-export async function serviceTrouble(
-  kubectl: Kubectl,
-  objects: readonly KubernetesObject[],
-): Promise<string | undefined> {
-  for (const object of objects) {
-    const {
-      kind,
-      metadata: { name, labels },
-    } = object;
-    if (!/^(StatefulSet|Deployment)$/.test(kind) || labels?.['app.kubernetes.io/name'] !== 'naru' || isNodeSet(object))
-      continue;
-    const [workload] = await kubectl.get<Workload>(kind, name);
+/** Connect or the schema registry, whose pods Kubernetes replaces by itself. */
+export interface Service {
+  readonly kind: string;
+  readonly name: string;
+  /** It had a ready pod before the rollout. */
+  readonly wasServing: boolean;
+}
+
+export function findServices(kubectl: Kubectl, objects: readonly KubernetesObject[]): Promise<Service[]> {
+  const workloads = objects
+    .filter(({ kind }) => kind === 'StatefulSet' || kind === 'Deployment')
+    .filter((each) => each.metadata.labels?.['app.kubernetes.io/name'] === 'naru' && !isNodeSet(each));
+  return Promise.all(
+    workloads.map(async ({ kind, metadata: { name } }) => {
+      const [workload] = await kubectl.get<Workload>(kind, name);
+      return { kind, name, wasServing: (workload?.status?.readyReplicas ?? 0) > 0 };
+    }),
+  );
+}
+
+/** A service that has not worked yet may wait for a user that is created after the rollout, as in every new cluster. */
+export function awaitService(
+  target: Target,
+  { kind, name, wasServing }: Service,
+  isNewCluster: boolean,
+): Promise<void> {
+  return waitUntil(target, async () => {
+    const [workload] = await target.kubectl.get<Workload>(kind, name);
     if (workload === undefined) throw new CommandError(`${name} was deleted during the rollout`);
     const { metadata, spec, status = {} } = workload;
-    const isManual = spec.paused || spec.updateStrategy?.type === 'OnDelete';
+    const isManual =
+      spec.paused || spec.updateStrategy?.type === 'OnDelete' || spec.updateStrategy?.rollingUpdate?.partition;
     const counts = [status.replicas, status.readyReplicas, ...(isManual ? [] : [status.updatedReplicas])];
-    if (status.observedGeneration !== metadata.generation || counts.some((count = 0) => count !== spec.replicas))
-      return `not all pods of ${name} are up to date and ready`;
-  }
-  return undefined;
+    if (status.observedGeneration === metadata.generation && counts.every((count = 0) => count === spec.replicas))
+      return undefined;
+    const text = `not all pods of ${name} are up to date and ready`;
+    return wasServing ? text : { text, toleratedAfterMs: isNewCluster ? 0 : graceMs };
+  });
 }

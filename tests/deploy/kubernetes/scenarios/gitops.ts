@@ -1,4 +1,4 @@
-import { kustomizationFile } from '../harness/operator.ts';
+import { kustomizationFile, namespace } from '../harness/operator.ts';
 import { allNodes } from '../harness/pod-history.ts';
 import type { Scenario } from '../harness/scenario.ts';
 import type { Site } from '../harness/site.ts';
@@ -30,6 +30,8 @@ async function followJobs(site: Site): Promise<void> {
   await operator.follow('keepJob', { remove: 'add', ttlSecondsAfterFinished: 'backoffLimit, value: 0' });
   await operator.follow('clusterFile', { partitions: 'partitons' });
   await operator.kubectl(synchronize);
+  const restricted = await restrictedRollout(site);
+  await site.checkFailure('a role that may not read Jobs sees the failure', restricted, /naru-apply has failed/);
   await operator.paste(
     await site.checkFailure("the tool's failed Job is reported", blockOf('rolloutAfterSync').code, /partitons/),
   );
@@ -39,6 +41,18 @@ async function followJobs(site: Site): Promise<void> {
   await operator.kubectl(synchronize);
   site.checkText("a rollout waits for the tool's Job", await operator.follow('rolloutAfterSync'), /returns/);
   site.checkText('the Job remains', await operator.kubectl('get job naru-apply'), /1\/1/);
+  site.checkText('a role without exec succeeds', await operator.run(restricted), /WARNING.*cannot be verified/);
+}
+
+/** Returns a rollout by a role that may access only StatefulSets and pods. */
+async function restrictedRollout({ operator }: Site): Promise<string> {
+  await operator.kubectl('create serviceaccount deployer');
+  await operator.kubectl('create role deployer --verb=get,list,patch --resource=statefulsets,pods');
+  await operator.kubectl(`create rolebinding deployer --role=deployer --serviceaccount=${namespace}:deployer`);
+  const user = `system:serviceaccount:${namespace}:deployer`;
+  operator.write('deployer/kubectl', `#!/bin/sh\nPATH=\${PATH#*:} exec kubectl --as=${user} "$@"\n`);
+  await operator.run('chmod +x deployer/kubectl');
+  return `PATH=$PWD/deployer:$PATH ${blockOf('rolloutAfterSync').code.trim()} 2>&1`;
 }
 
 async function revertRestart(site: Site): Promise<void> {

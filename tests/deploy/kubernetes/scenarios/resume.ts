@@ -23,7 +23,13 @@ export const resume: Scenario = {
 async function nameStorageClass(site: Site): Promise<void> {
   const { operator } = site;
   await operator.kubectl('annotate storageclass local storageclass.kubernetes.io/is-default-class-');
-  await site.checkRefusal('an installation without a StorageClass is refused', rollout, /no default/);
+  await site.checkFailure(
+    'the lack of a StorageClass is reported',
+    `${rollout} --timeout 5s`,
+    /no default.*timed out/s,
+  );
+  await operator.kubectl('delete statefulset naru-broker naru-coordinator --cascade=foreground');
+  await operator.follow('deleteClaims');
   await operator.follow('classOfEks');
   await operator.kubectl('apply --dry-run=server --validate=strict -f gp3.yaml');
   await operator.follow('nameClass', { gp3: 'local' });

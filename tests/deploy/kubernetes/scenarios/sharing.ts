@@ -50,11 +50,12 @@ async function lockOutAndUpgrade(site: Site): Promise<void> {
     /Authentication failed/,
   );
   operator.useCheckout();
-  await operator.paste(await site.checkRefusal('--user admin is refused', withAdmin, /lock out/));
+  site.checkText('the same script now warns', await operator.run(`${withAdmin} 2>&1`), /second password/);
   await operator.paste(
     await site.checkRefusal('the second password is refused', blockOf('rollout').code, /second password/),
   );
   await checkTopic(site, 'the advice lets the tools in again', 'orders');
+  await operator.paste(await site.checkRefusal('--user admin is refused', withAdmin, /lock out/));
 }
 
 async function protectAdmin(site: Site): Promise<void> {
