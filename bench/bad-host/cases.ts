@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { client } from '../../tests/harness/faults/network.ts';
 import { starve } from '../../tests/harness/faults/starvation.ts';
 import type { HostedCluster } from './clusters.ts';
+import { limitProcessor } from './cpu-limit.ts';
 import type { Flood } from './flood.ts';
 import { endpointOf, endpoints, hostIds, type Site } from './site.ts';
 
@@ -20,10 +21,12 @@ type Injection = (scene: Scene) => unknown;
 export interface Case {
   readonly title: string;
   readonly inject: Injection;
-  /** A load that begins before the fault. Busy brokers are outside the promise, so such a case has no aims. */
+  /** A load that begins before the fault. */
   readonly background?: Injection;
   /** No role may move. */
   readonly isControl?: boolean;
+  /** Limits all disks like the model of gp3, with these figures. */
+  readonly disk?: { readonly mbPerSecond: number; readonly cachedMb: number };
   /** What the fault adds to the syncs of all hosts. */
   readonly syncDelayMs?: number;
 }
@@ -35,10 +38,17 @@ const slowSyncs =
 
 const starved: Injection = ({ cluster, host, fault }) => fault.use(starve((signal) => cluster.signal(host, signal)));
 
-const lossy: Injection = ({ site: { network }, host, fault }) => {
-  fault.defer(() => network.heal());
-  network.losePackets(endpointOf(host), 0.1);
-};
+const limited =
+  (cores: number): Injection =>
+  ({ cluster, host, fault }) =>
+    fault.use(limitProcessor(cluster.brokerPids.get(host) as number, cores));
+
+const lossy =
+  (share: number): Injection =>
+  ({ site: { network }, host, fault }) => {
+    fault.defer(() => network.heal());
+    network.losePackets(endpointOf(host), share);
+  };
 
 const frozen: Injection = ({ cluster, host, fault }) => {
   fault.defer(() => cluster.signal(host, 'SIGCONT'));
@@ -77,7 +87,7 @@ const flooded =
     const agent = site.startAgent(new URL('./flood.ts', import.meta.url), client, directory);
     fault.defer(() => agent.close());
     await agent.request({ command: 'start', bootstrapServers, host, ...flood });
-    fault.defer(async () => void notes.push(`${await agent.request({ command: 'stop' })} records of 1 KiB a second`));
+    fault.defer(async () => void notes.push(await agent.request<string>({ command: 'stop' })));
   };
 
 function withLossyDns({ title, inject }: Case): Case {
@@ -97,18 +107,13 @@ const silentHosts: Readonly<Record<string, Case>> = {
   killed: { title: 'One host is killed', inject: killed },
 };
 
-export const badHostCases: Readonly<Record<string, Case>> = {
+const quietCases: Readonly<Record<string, Case>> = {
   'sync-50': { title: 'Syncs of one host take 50 ms longer', inject: slowSyncs(50) },
   'sync-300': { title: 'Syncs of one host take 300 ms longer', inject: slowSyncs(300) },
   'sync-1000': { title: 'Syncs of one host take 1,000 ms longer', inject: slowSyncs(1_000) },
   'hung-disk': { title: 'Syncs of one host hang', inject: slowSyncs(Number.POSITIVE_INFINITY) },
   starved: { title: 'One host runs a tenth of the time', inject: starved },
-  'packet-loss': { title: 'One host loses 10 % of its packets', inject: lossy },
-  'packet-loss-busy': {
-    title: 'One host loses 10 % of its packets, beside a load of 20 MB/s',
-    inject: lossy,
-    background: flooded({ partitions: 6, perSecond: 20_000 }),
-  },
+  'packet-loss': { title: 'One host loses 10 % of its packets', inject: lossy(0.1) },
   ...silentHosts,
   ...Object.fromEntries(Object.entries(silentHosts).map(([name, each]) => [`${name}-dns`, withLossyDns(each)])),
   'all-sync-140': {
@@ -122,7 +127,46 @@ export const badHostCases: Readonly<Record<string, Case>> = {
   pause: { title: 'One host pauses for half a second', inject: paused, isControl: true },
 };
 
+const underLoad = (each: Case, mbPerSecond = 15): Case => ({
+  ...each,
+  title: `${each.title}, at ${mbPerSecond} MB/s`,
+  background: flooded({ partitions: 6, perSecond: 1_000 * mbPerSecond }),
+});
+
+const alsoUnderLoad = ['sync-300', 'hung-disk', 'starved', 'packet-loss', 'frozen', 'killed', 'all-sync-140'];
+
+export const badHostCases: Readonly<Record<string, Case>> = {
+  ...quietCases,
+  ...Object.fromEntries(alsoUnderLoad.map((name) => [`${name}-busy`, underLoad(quietCases[name] as Case)])),
+  'packet-loss-3-busy': underLoad({ title: 'One host loses 3 % of its packets', inject: lossy(0.03) }),
+  // At 15 MB/s, the delays of this limit are at the threshold of 25 ms.
+  'limited-busy': underLoad({ title: 'One broker has a limit of 0.26 cores', inject: limited(0.26) }, 20),
+  'all-limited-busy': underLoad({
+    title: 'All brokers have a limit of 0.26 cores',
+    inject: onAllHosts(limited(0.26)),
+    isControl: true,
+  }),
+  'all-packet-loss-busy': underLoad({
+    title: 'All hosts lose 3 % of their packets',
+    inject: onAllHosts(lossy(0.03)),
+    isControl: true,
+  }),
+};
+
 export const fullLoadCases: Readonly<Record<string, Case>> = {
   spread: { title: 'Full load on six partitions', inject: flooded({ partitions: 6 }), isControl: true },
   'hot-partition': { title: 'Full load on one partition', inject: flooded({ partitions: 1 }), isControl: true },
+  replay: {
+    title: "A replay saturates its leader's disk, at 10 MB/s",
+    background: flooded({ partitions: 6, perSecond: 10_000 }),
+    inject: flooded({ kind: 'replay', partitions: 1 }),
+    isControl: true,
+    // Two cores cannot saturate the 125 MB/s of gp3 beside the other loads.
+    disk: { mbPerSecond: 50, cachedMb: 64 },
+  },
+  bursts: {
+    title: 'Bulk loads on a busy machine',
+    inject: flooded({ kind: 'bursts', partitions: 6 }),
+    isControl: true,
+  },
 };

@@ -68,12 +68,12 @@ export function figuresOf({ title, isControl, syncDelayMs, background }: Case, m
     name: `${title}: ${name}`,
     value,
     unit,
-    aim: aim === undefined || background !== undefined ? undefined : atMost(aim),
+    aim: aim === undefined ? undefined : atMost(aim),
   });
   const p50 = quantile(writes.after, 0.5);
   if (isControl) {
     return [
-      ...(syncDelayMs === undefined
+      ...(syncDelayMs === undefined || background !== undefined
         ? []
         : [figure('p50 of writes, divided by the delay', p50 / syncDelayMs, '×', 1.7)]),
       ...Object.entries(measurement.changes).map(([name, count]) => figure(name, count, 'changes', 0)),

@@ -56,7 +56,10 @@ export class Site implements AsyncDisposable {
 
   /** Runs a command with the network and the disk of a host. */
   commandPrefixOf(host: number): string[] {
-    const environment = Object.entries(this.diskOf(host).environment).map((pair) => pair.join('='));
+    const shim = this.diskOf(host).environment;
+    // The shim makes its system calls itself, so a library after it would never see them.
+    const LD_PRELOAD = `${process.env.LD_PRELOAD ?? ''} ${shim.LD_PRELOAD}`;
+    const environment = Object.entries({ ...shim, LD_PRELOAD }).map((pair) => pair.join('='));
     return [...this.#enter(endpointOf(host)), 'env', ...environment];
   }
 

@@ -1,5 +1,5 @@
-// A preloaded library that gives a process the limits of one gp3 volume, by delaying its syncs and its synchronous
-// writes. bench/README.md describes the model.
+// A preloaded library that gives a process the limits of one gp3 volume, by delaying its syncs, its synchronous
+// writes and its reads of old data. bench/README.md describes the model.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -8,12 +8,14 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <sys/param.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
-// Times are in nanoseconds: 3,000 operations per second, 125 MB/s, and 1.5 ms for a sync.
-enum { SECOND = 1000000000, PER_OPERATION = SECOND / 3000, PER_BYTE = 8, LATENCY = 1500000 };
+// Times are in nanoseconds: 3,000 operations per second, and 1.5 ms for a sync.
+enum { SECOND = 1000000000, PER_OPERATION = SECOND / 3000, PER_BYTE = 1000 / MB_PER_SECOND, LATENCY = 1500000 };
 enum { OPERATION_BYTES = 256 << 10, TURN_BYTES = 1 << 20, CACHESTAT = 451 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -51,13 +53,19 @@ static int64_t dirty_bytes(int fd) {
   return pages[1] * getpagesize();
 }
 
-#define WRAP(type, name, parameters, arguments, dirty, is_synced) \
+// The page cache is assumed to hold the end of each file.
+static int is_old(int fd, off64_t at) {
+  struct stat64 file;
+  return fstat64(fd, &file) == 0 && file.st_size - at > CACHED_MB * 1000000LL;
+}
+
+#define WRAP(type, name, parameters, arguments, dirty, uses_disk) \
   type name parameters {                                          \
     static type(*real) parameters;                                \
     if (!real) real = dlsym(RTLD_NEXT, #name);                    \
     int64_t start = now(), bytes = dirty;                         \
     type result = real arguments;                                 \
-    if (result >= 0 && is_synced) occupy(start, bytes + result);  \
+    if (result >= 0 && uses_disk) occupy(start, bytes + result);  \
     return result;                                                \
   }
 #define WRITE(name, parameters, arguments) \
@@ -65,6 +73,8 @@ static int64_t dirty_bytes(int fd) {
 
 WRAP(int, fsync, (int fd), (fd), dirty_bytes(fd), 1)
 WRAP(int, fdatasync, (int fd), (fd), dirty_bytes(fd), 1)
+WRAP(ssize_t, pread64, (int fd, void *data, size_t size, off64_t at), (fd, data, size, at), 0, is_old(fd, at))
+WRAP(ssize_t, sendfile64, (int to, int fd, off64_t *at, size_t size), (to, fd, at, size), 0, at && is_old(fd, *at))
 WRITE(write, (int fd, const void *data, size_t size), (fd, data, size))
 WRITE(writev, (int fd, const struct iovec *parts, int count), (fd, parts, count))
 WRITE(pwrite64, (int fd, const void *data, size_t size, off64_t at), (fd, data, size, at))

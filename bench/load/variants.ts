@@ -40,11 +40,12 @@ export function variantOf(name: string): Variant {
 }
 
 /** Until it is disposed of, every new child process has the limits of a gp3 volume. */
-export function modelGp3(): Disposable {
+export function modelGp3({ mbPerSecond = 125, cachedMb = 1_000_000 } = {}): Disposable {
   using stack = new DisposableStack();
   const directory = stack.adopt(mkdtempSync(join(tmpdir(), 'naru-gp3-')), (path) => rmSync(path, { recursive: true }));
   const library = join(directory, 'gp3.so');
-  execFileSync('cc', ['-O2', '-shared', '-fPIC', '-o', library, join(import.meta.dirname, 'gp3.c'), '-ldl']);
+  const flags = ['-O2', '-shared', '-fPIC', `-DMB_PER_SECOND=${mbPerSecond}`, `-DCACHED_MB=${cachedMb}`];
+  execFileSync('cc', [...flags, '-o', library, join(import.meta.dirname, 'gp3.c'), '-ldl']);
   const { LD_PRELOAD = '' } = process.env;
   process.env.LD_PRELOAD = `${library} ${LD_PRELOAD}`;
   stack.defer(() => Object.assign(process.env, { LD_PRELOAD }));

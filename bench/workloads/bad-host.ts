@@ -9,7 +9,7 @@ import { badHostCases, type Case, fullLoadCases } from '../bad-host/cases.ts';
 import { type HostedCluster, startHostedKafka, startHostedNaru } from '../bad-host/clusters.ts';
 import { detailsOf, failuresOf, figuresOf, type Measurement, settleMs } from '../bad-host/figures.ts';
 import { Site } from '../bad-host/site.ts';
-import { variantOf } from '../load/variants.ts';
+import { modelGp3, variantOf } from '../load/variants.ts';
 import { type Figure, verdictOf } from '../report.ts';
 import { ifKafkaIsAvailable } from '../systems.ts';
 import { mainThreadSecondsOf } from '../usage.ts';
@@ -68,6 +68,7 @@ async function compare(cases: Readonly<Record<string, Case>>, duringMs: number, 
     const checkout = (system === 'baseline' && baseline) || root;
     // Each case has a new cluster, because Naru remembers which hosts were slow.
     for (const name of names) {
+      using _ = cases[name]?.disk && modelGp3(cases[name].disk);
       await using cluster = await startHostedNaru(site, { checkout, name: `${system}-${name}`, brokerSettings });
       await run(system, name, cluster, { checkout });
     }

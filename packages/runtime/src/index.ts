@@ -19,6 +19,7 @@ export * from './network.ts';
 export * from './object-store/location.ts';
 export * from './object-store/object-store.ts';
 export * from './packed-map.ts';
+export type { Processor } from './processor.ts';
 export * from './random.ts';
 export * from './resident-memory.ts';
 export * from './runtime.ts';

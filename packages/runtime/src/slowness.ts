@@ -15,6 +15,9 @@ const holdMsMax = 300_000;
 /** After this long in service, earlier faults no longer prolong the hold. */
 const forgivenMs = 600_000;
 
+/** A delay that lasts for this long, or up to twice as long, becomes the distance of a peer. */
+const lastingMs = 600_000;
+
 /** Half of the factor suffices for a node that `isSetAside`, so that a bad moment of its peers does not readmit it. */
 export function isMuchSlower(ms: number, peersMs: number, isSetAside = false): boolean {
   return ms > (isSetAside ? factorMin / 2 : factorMin) * peersMs && ms > peersMs + excessMsMin;
@@ -49,7 +52,8 @@ export class Slowness {
     if (this.#score >= periodsToDecide * slowWeight) this.declareSlow(nowMs);
     else if (this.#normalPeriods < periodsToDecide) return;
     else if (this.#stage === 'slow') this.#enter('recovering', nowMs);
-    else if (this.#stage === 'recovering' && nowMs - this.#stageSinceMs >= this.#holdMs) this.reset(nowMs);
+    else if (this.#stage === 'recovering' && nowMs - this.#stageSinceMs >= this.#holdMs && !this.isSuspected)
+      this.reset(nowMs);
   }
 
   /** For evidence that needs no further periods, such as a long silence. */
@@ -72,5 +76,23 @@ export class Slowness {
   #enter(stage: SlownessStage | undefined, nowMs: number): void {
     this.#stage = stage;
     this.#stageSinceMs = nowMs;
+  }
+}
+
+/**
+ * The shortest recent round trip to a peer. A peer in a distant zone is not a slow one, and neither is one whose route
+ * has become longer for good.
+ */
+export class Distance {
+  ms = Number.POSITIVE_INFINITY;
+  #next = { ms: Number.POSITIVE_INFINITY, sinceMs: 0 };
+
+  note(roundTripMs: number, nowMs: number): void {
+    if (nowMs - this.#next.sinceMs > lastingMs) {
+      this.ms = this.#next.ms;
+      this.#next = { ms: roundTripMs, sinceMs: nowMs };
+    }
+    this.#next.ms = Math.min(this.#next.ms, roundTripMs);
+    this.ms = Math.min(this.ms, roundTripMs);
   }
 }

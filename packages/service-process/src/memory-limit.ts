@@ -1,8 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 
-const version2 = /^0::(.*)$/m;
-
 /** Returns an empty text if the system has no such file. */
 export function readSystemFile(path: string): string {
   try {
@@ -17,11 +15,10 @@ export function readSystemFile(path: string): string {
  * the host. `process.constrainedMemory` ignores the groups above, and may return a soft limit.
  */
 export function memoryLimit(read = readSystemFile, hostBytes = totalmem()): number {
-  const groups = read('/proc/self/cgroup');
-  const version1 = /^\d+:(?:\w+,)*memory(?:,\w+)*:(.*)$/m.exec(groups)?.[1];
-  const limits = pathsTo(version1 ?? version2.exec(groups)?.[1]).map((path) => {
-    if (version1 === undefined) return read(`/sys/fs/cgroup${path}/memory.max`);
-    return /^hierarchical_memory_limit (\d+)/m.exec(read(`/sys/fs/cgroup/memory${path}/memory.stat`))?.[1];
+  const { paths, isVersion1 } = controlGroups('memory', read);
+  const limits = paths.map((path) => {
+    if (!isVersion1) return read(`${path}/memory.max`);
+    return /^hierarchical_memory_limit (\d+)/m.exec(read(`${path}/memory.stat`))?.[1];
   });
   return Math.min(hostBytes, ...limits.map(Number).filter((bytes) => bytes > 0));
 }
@@ -29,16 +26,20 @@ export function memoryLimit(read = readSystemFile, hostBytes = totalmem()): numb
 /** Returns a meter for the socket buffers that count against a container's limit, which they do only in version 2. */
 export function socketMeter(read = readSystemFile, hostBytes = totalmem()): () => number {
   const counter = /^sock (\d+)/m;
+  const { paths } = controlGroups('memory', read);
   // A group without the memory controller is charged to the nearest one above it.
-  const path = pathsTo(version2.exec(read('/proc/self/cgroup'))?.[1])
-    .map((group) => `/sys/fs/cgroup${group}/memory.stat`)
-    .findLast((each) => counter.test(read(each)));
+  const path = paths.map((group) => `${group}/memory.stat`).findLast((each) => counter.test(read(each)));
   // A group without a limit may be a whole login session.
   if (path === undefined || memoryLimit(read, hostBytes) === hostBytes) return () => 0;
   return () => Number(counter.exec(read(path))?.[1] ?? 0);
 }
 
-/** Begins at the root, where a container may see its own group, although the path is that of the host. */
-function pathsTo(group = ''): string[] {
-  return group.split('/').map((_, i, names) => names.slice(0, i + 1).join('/'));
+/** The directories of this process's control group and of the groups above it, beginning with the root. */
+export function controlGroups(controller: string, read = readSystemFile): { paths: string[]; isVersion1: boolean } {
+  const groups = read('/proc/self/cgroup');
+  const version1 = new RegExp(`^\\d+:(?:\\w+,)*${controller}(?:,\\w+)*:(.*)$`, 'm').exec(groups)?.[1];
+  const names = (version1 ?? /^0::(.*)$/m.exec(groups)?.[1] ?? '').split('/');
+  const root = version1 === undefined ? '/sys/fs/cgroup' : `/sys/fs/cgroup/${controller}`;
+  // A container may see its own group at the root, although the path is that of the host.
+  return { paths: names.map((_, i) => root + names.slice(0, i + 1).join('/')), isVersion1: version1 !== undefined };
 }

@@ -1,8 +1,9 @@
 import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from 'node:perf_hooks';
 import process from 'node:process';
 import { Distribution, Meter, type Metrics, tickMs } from '@naru/observability';
-import type { Clock, Heap, Runtime } from '@naru/runtime';
+import type { Clock, Heap, Processor, Runtime } from '@naru/runtime';
 import { ProcessHeap } from './process-heap.ts';
+import { ProcessorMeter } from './processor-meter.ts';
 
 /**
  * The interval at which event loop delay is sampled. Each sample wakes the process, even if it is idle. The interval is
@@ -15,6 +16,7 @@ export interface ProcessLoad {
   readonly idleShare: () => number;
   /** The CPU time that the process has used, in milliseconds. */
   readonly cpuMs?: (() => number) | undefined;
+  readonly processor?: Processor;
   readonly heap?: Heap;
   /** Tells a coordinator that it shares the process with a broker, whose budget of memory includes both. */
   readonly hasBroker?: boolean;
@@ -48,11 +50,14 @@ export function measureProcess(metrics: Metrics, runtime: Runtime): ProcessLoad 
   const collections = observeCollections(metrics, heap);
   const idleShare = registerEventLoop(metrics, runtime.clock, repeat);
   repeat(tickMs, () => metrics.tick(runtime.clock.monotonicMs()));
+  const processor = new ProcessorMeter(runtime, cpuMs);
   return {
     idleShare,
     cpuMs,
+    processor,
     heap,
     stop: () => {
+      processor.stop();
       collections.disconnect();
       for (const timer of timers) timer.cancel();
     },

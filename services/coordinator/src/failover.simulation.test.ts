@@ -203,6 +203,13 @@ describe('a slow coordinator', () => {
     await sim.runUntil(() => slowText(quorum) === '', 9_000);
   });
 
+  test('a busy leader resigns if its links are delayed', async () => {
+    const { quorum, sim, leader } = await start(1, { edges: { load: { cpuMs: busyCpuMs } as ProcessLoad } });
+    delayed(200)(quorum, leader);
+    await sim.runFor(3_000);
+    expect([0, leader]).not.toContain(quorum.leader);
+  });
+
   test('a leader at a constant distance stays', async () => {
     const { quorum, sim, leader } = await start(1, { prepare: (each) => delayed(60)(each, 3) });
     await sim.complete(transferLeadership(quorum.addClient('operator').runtime, `c${leader}:2181`, 3));

@@ -15,6 +15,8 @@ const tests = {
 };
 
 /** Wrong rules for brokers whose disk or links have failed. */
+const monitorTest = `${broker}replication/slow-hosts/slow-host-monitor.test.ts`;
+
 export const handoverMutants: readonly Mutant[] = [
   {
     name: 'keep-an-impaired-leader',
@@ -123,9 +125,49 @@ export const handoverMutants: readonly Mutant[] = [
   {
     name: 'take-many-syncs-for-a-slow-disk',
     file: 'services/broker/src/replication/slow-hosts/judgements.ts',
-    line: 'const isDiskLate = Math.max(callMs, waitedMs) > peersMs && !isLoaded;',
+    line: 'const isDiskLate = Math.max(callMs, waitedMs) > Math.max(peersMs, queueMs) && !isLoaded;',
     wrong: 'const isDiskLate = !isLoaded;',
     guard: 'row 111',
-    test: 'services/broker/src/replication/slow-hosts/slow-host-monitor.test.ts',
+    test: monitorTest,
+  },
+  {
+    name: 'blame-a-broker-for-its-work',
+    file: `${broker}replication/slow-hosts/judgements.ts`,
+    line: 'excusedMs: isBusy && workMs === undefined ? Infinity : peer.workMs,',
+    wrong: 'excusedMs: isBusy && workMs === undefined ? Infinity : 0,',
+    guard: 'row 111',
+    test: monitorTest,
+  },
+  {
+    name: 'excuse-every-busy-broker',
+    file: `${broker}replication/slow-hosts/judgements.ts`,
+    line: 'excusedMs: isBusy && workMs === undefined ? Infinity : peer.workMs,',
+    wrong: 'excusedMs: isBusy ? Infinity : peer.workMs,',
+    guard: 'row 111',
+    test: monitorTest,
+  },
+  {
+    name: 'take-a-cpu-limit-for-work',
+    file: 'packages/service-process/src/processor-meter.ts',
+    line: 'if (this.#last === undefined || this.#isThrottled) return 0;',
+    wrong: 'if (this.#last === undefined) return 0;',
+    guard: 'row 111',
+    test: monitorTest,
+  },
+  {
+    name: 'blame-one-of-several-lossy-links',
+    file: `${broker}replication/slow-hosts/judgements.ts`,
+    line: 'return peers.filter(({ lostAtMs }) => nowMs - lostAtMs < lossyMs).length === 1;',
+    wrong: 'return true;',
+    guard: 'row 111',
+    test: monitorTest,
+  },
+  {
+    name: 'send-a-load-around-the-cluster',
+    file: `${broker}replication/slow-hosts/moving-load.ts`,
+    line: 'if (isRelieved) this.#relieved = { report, atMs: nowMs };',
+    wrong: '',
+    guard: 'row 111',
+    test: monitorTest,
   },
 ];

@@ -31,6 +31,7 @@ export function drawCase(seed: number): ServiceCase {
     roles: random.chance(0.5) ? roles : roles.filter(() => random.chance(0.5)),
     faultMs: random.chance(0.85) ? usualFaultMs : 45_000,
     brokerSettings: { 'min.insync.replicas': 1 + random.nextInt(2), ...(random.chance(0.75) && fewPartitions) },
+    cpuShare: random.chance(0.5) ? 0.05 : 0.6,
   };
 }
 

@@ -97,6 +97,29 @@ test('a slow broker is named, stays aside, returns by itself, and waits longer e
   await stage.finish();
 });
 
+test.each(['lossy', 'throttled'] as const)('a busy broker is set aside if its host is %s', async (fault) => {
+  const { stage, isAside } = await start({ cpuShare: 0.6 });
+  stage.inject(fault);
+  await stage.sim.runFor(4_000);
+  expect(isAside()).toBe(true);
+});
+
+test('slow syncs that follow the leader move it once, and a real fault still moves it (row 111)', async () => {
+  const { stage, isAside } = await start({ slowdown: 2 });
+  const [key] = stage.world.control.states.keys();
+  const leaderNow = () => stage.world.control.states.get(key as string)?.leader as number;
+  const leaders: number[] = [];
+  for (const endMs = stage.sim.nowMs + 90_000; stage.sim.nowMs < endMs; ) {
+    leaders.push(leaderNow());
+    const heal = stage.inject(slowSyncs(40), leaderNow());
+    await stage.until(() => leaderNow() !== leaders.at(-1) || stage.sim.nowMs >= endMs, 100_000);
+    heal();
+  }
+  expect(leaders).toHaveLength(2);
+  stage.inject('sync-300', leaderNow());
+  await stage.until(() => isAside(leaders[1]), 3_000);
+});
+
 test('a broker that was set aside also returns to an idle cluster', async () => {
   const { stage, isAside, isInSync } = await start();
   const heal = stage.inject('sync-300');
@@ -181,4 +204,27 @@ test('a request for /v1/can-restart recalls a slow broker, and the recall ends i
   expect(isInSync()).toBe(true);
   await stage.sim.runFor(6_000);
   expect(isAside()).toBe(true);
+});
+
+test('a rolling restart keeps two replicas in sync while a busy broker stays slow', async () => {
+  const brokerSettings = { 'min.insync.replicas': 2 };
+  const { stage, changes, isAside, longestMs } = await start({ slowdown: 4, cpuShare: 0.6, brokerSettings });
+  const { sim, world } = stage;
+  const heal = stage.inject('throttled');
+  await stage.until(isAside, 4_000);
+  const request = { query: new URLSearchParams(), mayReadNames: () => true } as HttpRequest;
+  for (const id of world.brokerIds) {
+    const status = async () => (await world.brokers.get(id)?.restartCheck.handle(request))?.status;
+    for (let attempt = 0; (await sim.complete(status())) !== 200; attempt++) {
+      expect(attempt).toBeLessThan(20);
+      await sim.runFor(1_000);
+    }
+    await sim.complete(world.stop(`b${id}`));
+    world.start(`b${id}`);
+    await stage.until(() => world.brokers.has(id));
+  }
+  expect(Math.min(...changes)).toBe(2);
+  expect(longestMs()).toBeLessThan(3_000);
+  heal();
+  await stage.finish();
 });

@@ -1,5 +1,6 @@
 import type { ClientOptions } from '@naru/client';
-import type { Simulation } from '@naru/runtime/simulated';
+import type { SimulatedNode, Simulation } from '@naru/runtime/simulated';
+import { type ProcessLoad, ProcessorMeter } from '@naru/service-process';
 import { ClientChecker } from '../checkers/client.ts';
 import { CompactionChecker } from '../checkers/compaction.ts';
 import { CoordinatorChecker } from '../checkers/coordinator.ts';
@@ -32,6 +33,8 @@ export interface StageOptions {
   readonly slowdown?: number;
   /** How long the load runs before the first fault. The default is long enough to compare latencies. */
   readonly healthyMs?: number;
+  /** The share of a core that each broker uses while its host lets it run. */
+  readonly cpuShare?: number;
   readonly brokerSettings?: Parameters['brokerSettings'];
   readonly coordinatorSettings?: Parameters['coordinatorSettings'];
   readonly client?: ClientOptions;
@@ -68,6 +71,14 @@ function parametersOf({ seed, brokerSettings = {}, coordinatorSettings = {} }: S
   };
 }
 
+function loadOf(node: SimulatedNode, share = 0.05): ProcessLoad {
+  const { runtime } = node;
+  const cpuMs = (): number => share * (runtime.clock.monotonicMs() - node.pausedMs);
+  // As for the pauses of a virtual machine, the kernel reports neither a limit nor a wait.
+  const read = (path: string): string => (path.endsWith('schedstat') ? `${1e6 * cpuMs()} 0` : '');
+  return { idleShare: () => 1 - share, processor: new ProcessorMeter(runtime, cpuMs, read) };
+}
+
 /** Three hosts under a timed load and the safety checkers. Host N has the nodes `bN` and `cN`. */
 export class ServiceStage {
   readonly world: World;
@@ -88,6 +99,7 @@ export class ServiceStage {
 
   constructor(options: StageOptions, log = new RunLog()) {
     const world = new World(parametersOf(options), log);
+    world.loadOf = (node) => loadOf(node, options.cpuShare);
     this.world = world;
     this.sim = world.sim;
     this.#options = options;

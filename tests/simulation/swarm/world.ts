@@ -2,6 +2,7 @@ import { type Broker, createBroker, parseBrokerConfig } from '@naru/broker';
 import { type Coordinator, type CoordinatorConfig, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
 import { type Runtime, withDescriptorBudget } from '@naru/runtime';
 import { createSimulation, type Delay, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
+import type { ProcessLoad } from '@naru/service-process';
 import { remindersTopic } from '../../harness/schedules/workload.ts';
 import { Control } from '../checkers/control.ts';
 import { copiesTopic } from '../checkers/copies.ts';
@@ -66,6 +67,8 @@ export class World {
   readonly workerHosts: readonly string[];
   /** These wrap the runtime of each broker that starts. */
   readonly wrappers: ((brokerId: number, runtime: Runtime) => Runtime)[] = [];
+  /** Gives the brokers that start from now on the measurements of a process. */
+  loadOf: ((node: SimulatedNode) => ProcessLoad) | undefined;
   readonly crashPoints: CrashPoints;
   /** The committed metadata, regardless of what any broker knows. */
   readonly control = new Control();
@@ -297,7 +300,8 @@ export class World {
     const { descriptorsMax } = this.parameters;
     const disk = descriptorsMax === undefined ? guarded.disk : withDescriptorBudget(guarded, descriptorsMax).disk;
     const runtime = this.wrappers.reduce<Runtime>((inner, wrap) => wrap(id, inner), { ...guarded, disk });
-    const broker = await createBroker(runtime, config, { logger: this.#runLog.loggerOf(host) });
+    const load = this.loadOf?.(this.node(host));
+    const broker = await createBroker(runtime, config, { logger: this.#runLog.loggerOf(host), ...(load && { load }) });
     if (!isCurrent()) return undefined;
     this.#brokers.set(id, broker);
     for (const observer of this.#observers) observer.brokerStarted(broker);

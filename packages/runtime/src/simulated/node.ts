@@ -67,6 +67,11 @@ export class SimulatedNode {
     return this.#process.pauses.has('stopped');
   }
 
+  /** For how long the current process has been stopped or starved. */
+  get pausedMs(): number {
+    return this.#process.pausedMs;
+  }
+
   /** Number of starts of the node. */
   get lives(): number {
     return this.#lives;

@@ -19,6 +19,9 @@ export class SimulatedProcess implements EventOwner {
   /** The process runs only while there is no reason for a pause. */
   readonly pauses = new Set<PauseReason>();
   #held: SimulatedEvent[] = [];
+  /** The total of the pauses that have ended. */
+  pausedMs = 0;
+  #pausedAtMs = 0;
 
   constructor(host: string, loop: EventLoop) {
     this.host = host;
@@ -54,12 +57,13 @@ export class SimulatedProcess implements EventOwner {
   }
 
   pause(reason: PauseReason): void {
+    if (!this.paused) this.#pausedAtMs = this.#loop.nowMs;
     this.pauses.add(reason);
   }
 
   resume(reason: PauseReason): void {
-    this.pauses.delete(reason);
-    if (this.paused) return;
+    if (!this.pauses.delete(reason) || this.paused) return;
+    this.pausedMs += this.#loop.nowMs - this.#pausedAtMs;
     const held = this.#held;
     this.#held = [];
     for (const event of held) {

@@ -43,7 +43,8 @@ export function watchSlowHosts(
     isFetchOverdue: () => impairments.isFetchOverdue,
     replicasIn: disks.all.length === 1 ? undefined : (path) => replicasIn(logs, path),
     appendedBytes: () => replicas.traffic.all.bytesIn.value + replicas.traffic.replicationBytesIn.value,
-    cpuMs: () => load?.cpuMs?.() ?? 0,
+    processor: load?.processor,
+    logger,
     publish: changePublisher(context, cluster),
   });
   late.slowHosts = monitor;

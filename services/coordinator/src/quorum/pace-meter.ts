@@ -1,5 +1,5 @@
 import type { quorum } from '@naru/rpc';
-import { isMuchSlower } from '@naru/runtime';
+import { Distance, isMuchSlower } from '@naru/runtime';
 
 export const periodMs = 250;
 const periodsKept = 16;
@@ -10,8 +10,6 @@ const lateMsMin = 20;
 const unseenPauseMsMax = 50;
 /** A single round trip that is this much longer than usual suggests a retransmission. Smaller outliers are noise. */
 const retransmissionMsMin = 75;
-/** A delay that lasts for this long becomes the usual distance of the peer. */
-const usualAfterMs = 600_000;
 /** An older timestamp is not returned, because the clocks of two hosts drift apart. */
 const echoAgeMsMax = 2_000;
 
@@ -72,8 +70,7 @@ export class LinkMeter {
   delayedMs = 0;
   /** Even the shortest round trip of the last period was as late as a retransmission. */
   isSteadilyDelayed = false;
-  #usualMs = Number.POSITIVE_INFINITY;
-  #nextUsual = { ms: Number.POSITIVE_INFINITY, sinceMs: 0 };
+  readonly #distance = new Distance();
   #shortestMs = Number.POSITIVE_INFINITY;
   #longestMs = 0;
   #previousOutlierMs = 0;
@@ -101,26 +98,17 @@ export class LinkMeter {
 
   endPeriod(nowMs: number): void {
     const isMeasured = this.#longestMs > 0;
-    if (isMeasured) this.#updateUsual(nowMs);
-    const outlierMs = this.#longestMs > this.#usualMs + retransmissionMsMin ? this.#longestMs : 0;
+    if (isMeasured) this.#distance.note(this.#shortestMs, nowMs);
+    const outlierMs = this.#longestMs > this.#distance.ms + retransmissionMsMin ? this.#longestMs : 0;
     // An outlier counts for two periods, because a period has too few messages to meet a lossy link each time.
     const ms = Math.max(isMeasured ? this.#shortestMs : 0, outlierMs, this.#previousOutlierMs);
-    this.delayedMs = isMuchSlower(ms, this.#usualMs) ? ms : 0;
-    this.isSteadilyDelayed = isMeasured && this.#shortestMs > this.#usualMs + retransmissionMsMin;
+    this.delayedMs = isMuchSlower(ms, this.#distance.ms) ? ms : 0;
+    this.isSteadilyDelayed = isMeasured && this.#shortestMs > this.#distance.ms + retransmissionMsMin;
     this.#previousOutlierMs = outlierMs;
     this.#shortestMs = Number.POSITIVE_INFINITY;
     this.#longestMs = 0;
     this.recent.endPeriod();
     this.delays.endPeriod();
     this.delays.note(this.delayedMs);
-  }
-
-  #updateUsual(nowMs: number): void {
-    if (nowMs - this.#nextUsual.sinceMs > usualAfterMs) {
-      this.#usualMs = this.#nextUsual.ms;
-      this.#nextUsual = { ms: this.#shortestMs, sinceMs: nowMs };
-    }
-    this.#nextUsual.ms = Math.min(this.#nextUsual.ms, this.#shortestMs);
-    this.#usualMs = Math.min(this.#usualMs, this.#shortestMs);
   }
 }

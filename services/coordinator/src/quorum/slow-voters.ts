@@ -216,7 +216,7 @@ export class SlowVoters {
   #network({ id, link, report }: Voter, peers: readonly Voter[]): string | undefined {
     const isLeader = id === this.#options.nodeId;
     const ms = isLeader ? Math.max(0, ...peers.map((peer) => peer.link.delayedMs)) : link.delayedMs;
-    if (report.isBusy || !isMuchSlower(ms, report.pauseMs)) return undefined;
+    if (!isMuchSlower(ms, report.pauseMs)) return undefined;
     if (!isLeader) return compare('its round trips', ms, this.#roundTripWithout(id));
     // Only followers whose own link to the leader is delayed report this value.
     return compare('its round trips', ms, this.#ofMajority(peers.flatMap((peer) => peer.report.followersMs ?? [])));

@@ -204,6 +204,14 @@ export class DirectoryGuard implements BudgetedDisk {
     if (bytes !== undefined) syncMs.observe(durationMs);
   }
 
+  async read(work: () => Promise<Uint8Array>, length: number, path: string): Promise<Uint8Array> {
+    const { clock } = this.#options;
+    const startedMs = clock.monotonicMs();
+    const bytes = await this.run(work, 'read', length / slowDiskBytesPerMs, path);
+    this.monitor.noteRead(bytes.length, clock.monotonicMs() - startedMs);
+    return bytes;
+  }
+
   /** Descriptors and the lock are also released after a failure, so that the disk can be unmounted. */
   release(work: () => Promise<void>): Promise<void> {
     const released = this.#enqueue(async () => work(), { kind: 'other', path: this.path, overdueMs: 0 }).catch(
@@ -305,12 +313,7 @@ class GuardedFile implements DiskFile {
   async read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
     for (let attempt = 1; this.#hang === undefined; attempt++) {
       try {
-        return await this.#guard.run(
-          () => this.#file.read(position, length, into),
-          'read',
-          length / slowDiskBytesPerMs,
-          this.path,
-        );
+        return await this.#guard.read(() => this.#file.read(position, length, into), length, this.path);
       } catch (error) {
         if (error instanceof UnreadableError) this.#hang = error;
         else if (!isDiskError(error, 'io') || this.#guard.failure !== undefined || this.#isClosed) throw error;

@@ -9,12 +9,18 @@ const lightBytesPerSecond = 5_000_000;
 /** How much longer than a hung call a burst may stall its commit with slow calls. A second remains for the failover. */
 const burstMs = 500;
 const slowCallFactor = 3;
+/** A sync passes through the queue of the disk several times: with its data, with metadata, and with the flush. */
+const readsPerSync = 4;
+const queueMsMax = 250;
 const silenceFactor = 15;
+/** For how long a lost packet shows that a link is lossy. */
+const lossyMs = 60_000;
 
 /** The broker that judges. */
 export interface Observer {
   /** While its process runs late, everything that it measures takes that much longer. */
   readonly ownDelayMs: number;
+  readonly nowMs: number;
   readonly bytesPerSecond: number;
   /** How long one of its syncs may hang. */
   readonly stallMsMax: number;
@@ -47,7 +53,10 @@ export function judgeDisk(
   const callMs = Math.max(disk.syncs.typicalMs, Math.min(overdueMs, stalledMs));
   // The disk counts its own ticks, so a call that has filled this period may not be overdue yet.
   const waitedMs = disk.syncs.typicalMs || stalledMs;
-  const isDiskLate = Math.max(callMs, waitedMs) > peersMs && !isLoaded;
+  // Syncs wait in one queue with the reads of a replay, a compaction or a backup. Cached reads explain no wait.
+  const { bytes, byteMs } = disk.reads;
+  const queueMs = bytes < 2 * lightBytesPerSecond ? 0 : Math.min((readsPerSync * byteMs) / bytes, queueMsMax);
+  const isDiskLate = Math.max(callMs, waitedMs) > Math.max(peersMs, queueMs) && !isLoaded;
   const normalMs = isDiskLate ? peersMs + ownDelayMs : undefined;
   // The load excuses a disk only for a while, because writes wait for the commit whatever its size is.
   const stepMs = waitedMs > slowCallFactor * (peersCallMs + ownDelayMs) ? tickMs : -tickMs;
@@ -59,17 +68,25 @@ export function judgeDisk(
 }
 
 /** Compares the responses of a neighbour in the last period with those of the other neighbours. */
-export function judgeResponses(peer: ProbedPeer, others: readonly ProbedPeer[], { ownDelayMs }: Observer): Judgement {
-  const { silenceMsMax = Infinity, isBusy } = peer.response ?? {};
+export function judgeResponses(peer: ProbedPeer, others: readonly ProbedPeer[], observer: Observer): Judgement {
+  const { ownDelayMs, nowMs } = observer;
+  const { silenceMsMax = Infinity, isBusy, workMs } = peer.response ?? {};
   const times = others.flatMap(({ finding, meter }) => (finding?.stage === 'silent' ? [] : (meter.recentMs ?? [])));
   const peersMs = upperMedian(times) ?? peer.finding?.peersMs;
   // If all links lose packets, each has quiet seconds, and also stalls that are many times as long as its average.
   const usualMs = upperMedian(others.flatMap(({ finding, averageMs }) => (finding ? [] : averageMs))) ?? 0;
   const isSilent = Math.min(peer.meter.stalledMs, peer.witnessedMs) >= Math.max(silenceMsMax, silenceFactor * usualMs);
   return {
-    normalMs: peersMs === undefined || isBusy ? undefined : Math.max(peersMs, usualMs, ownDelayMs),
+    normalMs: peersMs === undefined ? undefined : Math.max(peersMs, usualMs, ownDelayMs),
+    excusedMs: isBusy && workMs === undefined ? Infinity : peer.workMs,
+    isCertain: nowMs - peer.lostAtMs < tickMs && hasOneLossyLink([peer, ...others], nowMs),
     silentBesideMs: isSilent ? (peersMs ?? 0) : undefined,
   };
+}
+
+/** If several links lose packets, any of them can have a series of losses by chance. */
+export function hasOneLossyLink(peers: readonly ProbedPeer[], nowMs: number): boolean {
+  return peers.filter(({ lostAtMs }) => nowMs - lostAtMs < lossyMs).length === 1;
 }
 
 /** The slower of two values, so that a broker of three must be much slower than both others. */

@@ -1,5 +1,13 @@
 import { type Rpc, type RpcChannel, type replication, replicationMethods } from '@naru/rpc';
-import { type Address, type Clock, formatAddress, type Timer, type Timers } from '@naru/runtime';
+import {
+  type Address,
+  type Clock,
+  Distance,
+  formatAddress,
+  type Processor,
+  type Timer,
+  type Timers,
+} from '@naru/runtime';
 import { LatencyMeter } from '../../log/directories/latency-meter.ts';
 import { Suspect } from './suspect.ts';
 
@@ -7,12 +15,16 @@ import { Suspect } from './suspect.ts';
 const timeoutMs = 3_000;
 /** Responses of a new incarnation that are measured even without traffic, to learn its distance. */
 const firstResponsesCount = 3;
+const fadingFactor = 0.95;
+/** Linux retransmits a lost packet after about 200 ms. A much longer wait is a stall. */
+const retransmission = { msMin: 150, msMax: 500 };
 
 export interface ProbeOptions {
   readonly rpc: Rpc;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly request: () => replication.ProbeRequest;
+  readonly processor: Processor | undefined;
   /** The pause between probes, or undefined if the next probe waits for a tick. */
   readonly pauseMs: () => number | undefined;
 }
@@ -30,10 +42,15 @@ export class ProbedPeer extends Suspect {
   response: replication.ProbeResponse | undefined;
   /** How long at least one other neighbour has been responding. */
   witnessedMs = 0;
+  /** How much of the last period's time a probe may have waited for the work of the broker. */
+  workMs = 0;
+  /** The end of the last probe that was as late as a retransmission, although neither broker paused. */
+  lostAtMs = Number.NEGATIVE_INFINITY;
   readonly #options: ProbeOptions;
   #place = '';
-  /** The shortest round trip so far. It is subtracted, because a broker in a distant zone is not a slow one. */
-  #distanceMs = Number.POSITIVE_INFINITY;
+  #distance = new Distance();
+  /** The most work of the broker between two of its responses: in this period, and in the last few seconds. */
+  #work = { ms: 0, peakMs: 0 };
   #responsesCount = 0;
   #channel: RpcChannel | undefined;
   #hasFailed = false;
@@ -56,7 +73,7 @@ export class ProbedPeer extends Suspect {
   setTarget(target: ProbeTarget | undefined): void {
     if (target?.brokerEpoch === this.target?.brokerEpoch) return;
     const place = target === undefined ? this.#place : `${target.rack} ${formatAddress(target.address)}`;
-    if (place !== this.#place) this.#distanceMs = Number.POSITIVE_INFINITY;
+    if (place !== this.#place) this.#distance = new Distance();
     this.#place = place;
     this.target = target;
     this.response = undefined;
@@ -71,7 +88,12 @@ export class ProbedPeer extends Suspect {
   }
 
   tick(nowMs: number): void {
-    this.endPeriod(this.#isWaiting ? nowMs - this.#sentAtMs - this.#distanceMs : 0);
+    const waitingMs = this.#isWaiting ? nowMs - this.#sentAtMs - this.#distance.ms : 0;
+    this.endPeriod(waitingMs);
+    const peakMs = Math.max(this.#work.ms, this.#work.peakMs);
+    // Only its response will tell why a probe is waiting.
+    this.workMs = this.meter.stalledMs > 0 || waitingMs >= this.meter.currentMs ? peakMs : this.#work.ms;
+    this.#work = { ms: 0, peakMs: fadingFactor * peakMs };
   }
 
   readonly probe = (): void => {
@@ -91,16 +113,23 @@ export class ProbedPeer extends Suspect {
   };
 
   async #call(target: ProbeTarget): Promise<void> {
-    const { clock, timers, request, pauseMs } = this.#options;
+    const { clock, timers, request, pauseMs, processor } = this.#options;
     const channel = this.#channel === undefined || this.#hasFailed ? await this.#connect(target) : this.#channel;
     if (this.target !== target) return;
     this.#hasFailed = false;
     this.#sentAtMs = clock.monotonicMs();
+    const pausedBeforeMs = (processor?.pausedMs ?? 0) + (this.response?.pausedMs ?? 0);
     const response = await channel.call(replicationMethods.probe, request(), { timeoutMs });
     if (this.target !== target) return;
     const roundTripMs = clock.monotonicMs() - this.#sentAtMs;
-    this.#distanceMs = Math.min(this.#distanceMs, roundTripMs);
-    if (this.#isWaiting) this.meter.ended(roundTripMs - this.#distanceMs);
+    this.#distance.note(roundTripMs, this.#sentAtMs);
+    const lateMs = roundTripMs - this.#distance.ms;
+    if (this.#isWaiting) this.meter.ended(lateMs);
+    const pausedMs = (processor?.pausedMs ?? Infinity) + (response.pausedMs ?? Infinity) - pausedBeforeMs;
+    if (lateMs - pausedMs >= retransmission.msMin && lateMs <= retransmission.msMax)
+      this.lostAtMs = clock.monotonicMs();
+    const workMs = (response.workMs ?? 0) - (this.response?.workMs ?? 0);
+    this.#work.ms = Math.max(this.#work.ms, Math.min(workMs, roundTripMs));
     this.response = response;
     this.#responsesCount++;
     this.#isWaiting = false;

@@ -1,98 +1,5 @@
-import type { Rpc, replication } from '@naru/rpc';
-import { type Address, sleep } from '@naru/runtime';
-import { createSimulation } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
-import { DiskMonitor } from '../../log/directories/disk-monitor.ts';
-import { SpaceBudget } from '../../log/directories/space-budget.ts';
-import { supportedFeatures } from '../../metadata/features.ts';
-import type { BrokerImage } from '../../metadata/metadata-image.ts';
-import { confirmedReports } from '../../metadata/slow-brokers.ts';
-import { defaultSilenceMsMax, SlowHostMonitor } from './slow-host-monitor.ts';
-
-/** A commit consists of a sync of `syncMs`, followed by those of `furtherSyncsMs`. */
-const healthy = {
-  responseMs: 1,
-  syncMs: 2,
-  furtherSyncsMs: [] as number[],
-  cpuShare: 0.05,
-  bytesPerMs: 10,
-  commitsMax: Infinity,
-};
-
-/** Monitors whose probes and syncs take the times of their hosts. */
-async function monitors(count = 3, first: Partial<typeof healthy> = {}) {
-  const sim = createSimulation({ seed: 111 });
-  const { runtime } = sim.addNode('all');
-  const { clock, timers } = runtime;
-  const hosts = Array.from({ length: count }, (_, id) => ({ ...healthy, ...(id === 0 && first) }));
-  const hostOf = (id: number) => hosts[id] as typeof healthy;
-  const imageOf = (id: number) => {
-    const endpoints = [{ listener: 'INTERNAL', address: { host: 'broker', port: id } }];
-    return { id, epoch: id + 1, features: supportedFeatures, endpoints } as unknown as BrokerImage;
-  };
-  const brokers = new Map(hosts.map((_, id) => [id, imageOf(id)]));
-  const reported = new Map(brokers);
-  let probesCount = 0;
-  const connect = async ({ port }: Address) => ({
-    shareCalls: () => {},
-    onClose: () => {},
-    call: async (_: unknown, request: replication.ProbeRequest) => {
-      probesCount++;
-      await sleep(timers, Math.max(hostOf(port).responseMs, hostOf(request.brokerId).responseMs));
-      return all[port]?.respond(request);
-    },
-  });
-  const all: SlowHostMonitor[] = hosts.map((host, brokerId) => {
-    const disk = new DiskMonitor(runtime.disk, '/data', new SpaceBudget({ isInternalTopic: () => false }));
-    const totals = { bytes: 0, cpuMs: 0, commits: 0 };
-    const write = () => {
-      const { syncMs, furtherSyncsMs, bytesPerMs, cpuShare } = host;
-      totals.bytes += 50 * bytesPerMs;
-      totals.cpuMs += 50 * cpuShare;
-      timers.after(50, write);
-      if (bytesPerMs === 0 || totals.commits >= host.commitsMax) return;
-      totals.commits++;
-      disk.commits.started();
-      const commitMs = furtherSyncsMs.reduce((sum, ms) => sum + ms, syncMs);
-      timers.after(commitMs, () => {
-        for (const ms of [syncMs, ...furtherSyncsMs]) disk.syncs.ended(ms);
-        totals.commits--;
-        disk.commits.ended(commitMs);
-      });
-    };
-    write();
-    return new SlowHostMonitor({
-      brokerId,
-      clock,
-      timers,
-      rpc: { connect } as unknown as Rpc,
-      interBrokerListener: 'INTERNAL',
-      silenceMsMax: defaultSilenceMsMax,
-      stallMsMax: defaultSilenceMsMax,
-      brokers: () => brokers,
-      disks: [disk],
-      replicasIn: undefined,
-      appendedBytes: () => totals.bytes,
-      cpuMs: () => totals.cpuMs,
-      isFetchOverdue: () => false,
-      publish: (slowReports) => reported.set(brokerId, { ...imageOf(brokerId), slowReports }),
-    });
-  });
-  await sim.runFor(3_000);
-  return {
-    hosts,
-    first: hostOf(0),
-    slowAfter: async (ms: number) => {
-      await sim.runFor(ms);
-      return confirmedReports(new Map(reported)).map((each) => `${each.brokerId} ${each.operation} ${each.stage}`);
-    },
-    probesIn: async (ms: number) => {
-      probesCount = 0;
-      await sim.runFor(ms);
-      return probesCount;
-    },
-  };
-}
+import { monitors } from '../testing/slow-host-monitors.ts';
 
 test.each([3, 4, 12])('the slow one of %i brokers is found', async (count) => {
   const { first, slowAfter } = await monitors(count);
@@ -107,12 +14,76 @@ test('a distant broker is slow only when its responses take longer than they did
   expect(await slowAfter(2_500)).toEqual(['0 responses slow']);
 });
 
-test('a busy broker is not slow, but can be silent', async () => {
-  const { first, slowAfter } = await monitors();
-  Object.assign(first, { cpuShare: 0.9, responseMs: 200 });
-  expect(await slowAfter(4_000)).toEqual([]);
+test('a delay that lasts becomes the distance of a broker', async () => {
+  const { hosts, first, slowAfter } = await monitors();
+  first.responseMs = 80;
+  expect(await slowAfter(2_500)).toEqual(['0 responses slow']);
+  for (const expected of [['0 responses slow'], []]) {
+    for (const host of hosts) host.addedClockMs += 601_000;
+    expect(await slowAfter(45_000)).toEqual(expected);
+  }
+});
+
+test.each([true, false])('the long turns of a busy broker are no fault, but its silence is (%s)', async (isOld) => {
+  const { first, slowAfter, everSlow } = await monitors(3, { cpuShare: 0.9, isOld });
+  first.node.starve(0.1, 200);
+  await slowAfter(25_000);
+  expect(everSlow).toEqual([]);
   first.responseMs = 60_000;
   expect(await slowAfter(2_000)).toEqual(['0 responses silent']);
+});
+
+test('a broker at its CPU limit is slow only if the others have a higher limit', async () => {
+  const { hosts, first, slowAfter } = await monitors();
+  for (const host of hosts) host.limitCores = 0.5;
+  first.cpuShare = 0.5;
+  await slowAfter(2_500);
+  first.node.starve(0.5, 100);
+  expect(await slowAfter(6_000)).toEqual([]);
+  for (const host of hosts.slice(1)) host.limitCores = 2;
+  expect(await slowAfter(6_000)).toEqual(['0 responses slow']);
+});
+
+test.each([1, 2, 3, 4, 5, 6])(
+  'a busy broker that loses 3 of 100 packets is found and stays so: seed %i',
+  async (seed) => {
+    const { first, slowAfter } = await monitors(3, { cpuShare: 0.6 }, seed);
+    first.loss = 0.03;
+    expect(await slowAfter(5_000)).toHaveLength(1);
+    for (let second = 0; second < 15; second++) expect(await slowAfter(1_000)).toHaveLength(1);
+  },
+);
+
+test.each([0.003, 0.01, 0.03])('nobody is slow while all hosts lose the share %f of their packets', async (loss) => {
+  const { hosts, slowAfter, everSlow } = await monitors();
+  for (const host of hosts) host.loss = loss;
+  await slowAfter(60_000);
+  expect(everSlow).toEqual([]);
+});
+
+test.each([
+  ['wait behind a replay', { syncMs: 60, readBytesPerMs: 100_000, readMs: 30 }, []],
+  ['are slow beside cached reads', { syncMs: 60, readBytesPerMs: 100_000, readMs: 1 }, ['0 syncs slow']],
+  ['are as slow as a few reads', { syncMs: 60, readBytesPerMs: 2_000, readMs: 60 }, ['0 syncs slow']],
+  ['take longer than a queue explains', { syncMs: 400, readBytesPerMs: 20_000, readMs: 400 }, ['0 syncs slow']],
+])('syncs that %s', async (_, disk, expected) => {
+  const { first, slowAfter } = await monitors();
+  Object.assign(first, disk);
+  expect(await slowAfter(4_000)).toEqual(expected);
+});
+
+test.each([
+  ['is load for five minutes', 0, 60, []],
+  ['is a fault if it is much worse', 0, 300, ['1 syncs slow']],
+  ['is a fault if the first outlasted the move', 8_000, 60, ['1 syncs slow']],
+])('slowness that passes to the next broker %s', async (_, outlastsMs, syncMs, expected) => {
+  const { hosts, first, slowAfter } = await monitors();
+  first.syncMs = 60;
+  expect(await slowAfter(2_500 + outlastsMs)).toEqual(['0 syncs slow']);
+  first.syncMs = 2;
+  Object.assign(hosts[1] ?? {}, { syncMs });
+  expect(await slowAfter(10_000)).toEqual(expected);
+  expect(await slowAfter(expected.length === 0 ? 295_000 : 0)).toEqual(['1 syncs slow']);
 });
 
 test('a disk at full load is compared only with disks that have a similar load', async () => {

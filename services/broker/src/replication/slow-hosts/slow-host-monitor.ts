@@ -1,12 +1,14 @@
+import type { Logger } from '@naru/observability';
 import type { Rpc, replication } from '@naru/rpc';
-import { busyShareMin, type Clock, type Timer, type Timers, untilNextTick } from '@naru/runtime';
+import { busyShareMin, type Clock, type Processor, type Timer, type Timers, untilNextTick } from '@naru/runtime';
 import { type DiskMonitor, tickMs } from '../../log/directories/disk-monitor.ts';
 import { recentPeriods } from '../../log/directories/latency-meter.ts';
 import { addressOf } from '../../metadata/endpoint.ts';
 import type { BrokerImage } from '../../metadata/metadata-image.ts';
-import { canCompare, currentReports, neighboursOf } from '../../metadata/slow-brokers.ts';
+import { canCompare, confirmedReports, currentReports, neighboursOf } from '../../metadata/slow-brokers.ts';
 import type { SlowReport } from '../../metadata/slow-reports.ts';
-import { type DiskJudgement, judgeDisk, judgeResponses, type Observer } from './judgements.ts';
+import { type DiskJudgement, hasOneLossyLink, judgeDisk, judgeResponses, type Observer } from './judgements.ts';
+import { MovingLoad } from './moving-load.ts';
 import { ProbedPeer } from './probed-peer.ts';
 import { Suspect } from './suspect.ts';
 
@@ -19,6 +21,7 @@ const alertMs = 750;
 /** Only frequent probes notice that a link loses some of its packets. Keeping a finding up takes fewer. */
 const suspectedPauseMs = 15;
 const reportedPauseMs = 40;
+const lossyPauseShare = 1 / 3;
 /** With one probe per tick, a lossy link would sometimes raise no suspicion for seconds. */
 const activePauseMs = 90;
 const cutOffWaitMs = 1_000;
@@ -37,21 +40,14 @@ export interface SlowHostMonitorOptions {
   readonly disks: readonly DiskMonitor[];
   /** The replicas in a data directory, by `replicaKey`. Undefined if the broker has one directory. */
   readonly replicasIn: ((directory: string) => readonly string[]) | undefined;
-  /** The totals since the start of the process. */
+  /** The total since the start of the process. */
   readonly appendedBytes: () => number;
-  readonly cpuMs: () => number;
+  readonly processor: Processor | undefined;
+  readonly logger: Logger;
   /** Whether a leader has let a fetch of this broker wait for longer than the fetch asked for. */
   readonly isFetchOverdue: () => boolean;
   /** Called at every tick. */
   readonly publish: (reports: readonly SlowReport[]) => void;
-}
-
-/** The state of this process at a tick. */
-interface Sample {
-  readonly atMs: number;
-  readonly lateMs: number;
-  readonly cpuMs: number;
-  readonly appendedBytes: number;
 }
 
 /**
@@ -64,7 +60,9 @@ export class SlowHostMonitor {
   readonly #peers = new Map<number, ProbedPeer>();
   #neighbours: readonly ProbedPeer[] = [];
   #brokers: ReadonlyMap<number, BrokerImage> | undefined;
-  #samples: readonly Sample[] = [];
+  readonly #load = new MovingLoad();
+  /** The last ticks. */
+  #samples: readonly { readonly atMs: number; readonly lateMs: number; readonly appendedBytes: number }[] = [];
   #appendedBytes = 0;
   #activeAtMs = Number.NEGATIVE_INFINITY;
   #alertUntilMs = 0;
@@ -82,15 +80,19 @@ export class SlowHostMonitor {
 
   /** Serves `Probe`. */
   respond({ isSuspicious }: replication.ProbeRequest): replication.ProbeResponse {
-    const { clock, disks, silenceMsMax } = this.#options;
+    const { clock, disks, silenceMsMax, processor } = this.#options;
     if (isSuspicious) this.#alertUntilMs = clock.monotonicMs() + alertMs;
+    if (isSuspicious) processor?.watch();
     const times = disks.flatMap(({ commits }) => commits.recentMs ?? []);
     return {
       silenceMsMax,
-      isBusy: this.#perMs('cpuMs') > busyShareMin,
+      isBusy: (processor?.usedShare ?? 0) > busyShareMin,
+      workMs: processor?.workMs,
+      pausedMs: processor?.pausedMs,
+      availableShare: processor?.availableShare,
       syncMs: times.length === 0 ? undefined : Math.max(...times),
       callMs: times.length === 0 || this.#callsMs.length === 0 ? undefined : Math.max(...this.#callsMs),
-      bytesPerSecond: 1_000 * this.#perMs('appendedBytes'),
+      bytesPerSecond: this.#bytesPerSecond,
     };
   }
 
@@ -120,21 +122,24 @@ export class SlowHostMonitor {
   }
 
   readonly #tick = (): void => {
-    const { clock, cpuMs, stallMsMax, publish } = this.#options;
+    const { clock, processor, stallMsMax, publish } = this.#options;
     const nowMs = clock.monotonicMs();
     const lateMs = Math.max(0, nowMs - this.#dueAtMs);
     this.#tickLater();
-    this.#follow(this.#options.brokers());
+    const brokers = this.#options.brokers();
+    this.#follow(brokers);
     for (const { suspect } of this.#disks) suspect.endPeriod();
     for (const peer of this.#neighbours) peer.tick(nowMs);
     if (!this.#isActive(nowMs)) {
       this.#samples = [];
       return;
     }
-    const sample = { atMs: nowMs, lateMs, cpuMs: cpuMs(), appendedBytes: this.#appendedBytes };
+    const sample = { atMs: nowMs, lateMs, appendedBytes: this.#appendedBytes };
     this.#samples = [...this.#samples.slice(-recentPeriods), sample];
+    processor?.update(this.#neighbours.flatMap(({ response }) => response?.availableShare ?? []));
     const ownDelayMs = Math.max(...this.#samples.map((each) => each.lateMs));
-    this.#judge({ ownDelayMs, bytesPerSecond: 1_000 * this.#perMs('appendedBytes'), stallMsMax }, nowMs);
+    this.#judge({ ownDelayMs, nowMs, bytesPerSecond: this.#bytesPerSecond, stallMsMax });
+    if (this.#isSuspicious || currentReports(brokers).length > 0) processor?.watch();
     publish(this.#reports());
     for (const peer of this.#neighbours) {
       peer.probe();
@@ -145,14 +150,14 @@ export class SlowHostMonitor {
   #follow(brokers: ReadonlyMap<number, BrokerImage>): void {
     if (brokers === this.#brokers) return;
     this.#brokers = brokers;
-    const { brokerId, interBrokerListener, rpc, clock, timers, publish } = this.#options;
+    const { brokerId, interBrokerListener, clock, publish } = this.#options;
+    this.#load.observe(confirmedReports(brokers), clock.monotonicMs());
     // After the loss of one of three brokers, the reports still tell the leaders which broker to recall.
     const isWatching = canCompare(brokers) || (brokers.size === 2 && currentReports(brokers).length > 0);
     const neighbours = brokers.has(brokerId) && isWatching ? neighboursOf(brokers, brokerId) : [];
     const request = (): replication.ProbeRequest => ({ brokerId, isSuspicious: this.#isSuspicious });
     this.#neighbours = neighbours.map((broker) => {
-      const peer =
-        this.#peers.get(broker.id) ?? new ProbedPeer({ rpc, clock, timers, request, pauseMs: this.#pauseMs });
+      const peer = this.#peers.get(broker.id) ?? new ProbedPeer({ ...this.#options, request, pauseMs: this.#pauseMs });
       const address = addressOf(broker, interBrokerListener);
       peer.setTarget(address && { address, brokerEpoch: broker.epoch, rack: broker.rack });
       this.#peers.set(broker.id, peer);
@@ -178,16 +183,17 @@ export class SlowHostMonitor {
   }
 
   readonly #pauseMs = (): number | undefined => {
-    // Further probes reveal nothing about a broker that does not respond at all, or that is busy.
-    if (this.#neighbours.every(({ response }) => response?.isBusy)) return undefined;
+    // Further probes reveal nothing about a broker that does not respond at all.
     if (this.#neighbours.some(isStalled)) return undefined;
-    if (this.#neighbours.some(({ finding }) => finding)) return reportedPauseMs;
     const nowMs = this.#options.clock.monotonicMs();
-    if (this.#isSuspicious || nowMs < this.#alertUntilMs) return suspectedPauseMs;
+    const share = hasOneLossyLink(this.#neighbours, nowMs) ? lossyPauseShare : 1;
+    if (this.#neighbours.some(({ finding }) => finding)) return share * reportedPauseMs;
+    if (this.#isSuspicious || nowMs < this.#alertUntilMs) return share * suspectedPauseMs;
     return nowMs < this.#activeAtMs + alertMs ? activePauseMs : undefined;
   };
 
-  #judge(observer: Observer, nowMs: number): void {
+  #judge(observer: Observer): void {
+    const { nowMs } = observer;
     const responses = this.#neighbours.flatMap((peer) => (!isStalled(peer) && peer.response) || []);
     for (const each of this.#disks) {
       each.disk.syncs.endPeriod(tickMs);
@@ -205,7 +211,7 @@ export class SlowHostMonitor {
   }
 
   #reports(): readonly SlowReport[] {
-    const { brokerId: ownId, replicasIn } = this.#options;
+    const { brokerId: ownId, replicasIn, clock, logger } = this.#options;
     const reports: SlowReport[] = [];
     for (const [brokerId, { finding, target }] of this.#peers) {
       if (finding && target)
@@ -217,14 +223,15 @@ export class SlowHostMonitor {
       const directory = replicasIn && { path: disk.directory, replicas: new Set(replicasIn(disk.directory)) };
       reports.push({ ...suspect.finding, brokerId: ownId, brokerEpoch, operation: 'syncs', directory });
     }
-    return reports;
+    return this.#load.faultsAmong(reports, clock.monotonicMs(), ({ brokerId, operation, ms }) =>
+      logger.warn({ brokerId, operation, ms }, 'the slowness follows the leaders, so it is treated as load'),
+    );
   }
 
-  /** The growth of a total in the last second. */
-  #perMs(total: 'cpuMs' | 'appendedBytes'): number {
+  get #bytesPerSecond(): number {
     const [first, last] = [this.#samples[0], this.#samples.at(-1)];
     if (first === undefined || last === undefined || first === last) return 0;
-    return (last[total] - first[total]) / (last.atMs - first.atMs);
+    return (1_000 * (last.appendedBytes - first.appendedBytes)) / (last.atMs - first.atMs);
   }
 }
 

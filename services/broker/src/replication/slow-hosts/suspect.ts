@@ -11,6 +11,10 @@ const countedStallMs = 3 * tickMs;
 export interface Judgement {
   /** The time of the same operation elsewhere. Without it, the period counts as normal. */
   readonly normalMs: number | undefined;
+  /** The part of the time that the load explains. */
+  readonly excusedMs?: number;
+  /** A slow period counts twice, and suffices to renew a finding. */
+  readonly isCertain?: boolean;
   /** Set if the operation has stalled for too long, to its time elsewhere. */
   readonly silentBesideMs: number | undefined;
 }
@@ -41,13 +45,16 @@ export class Suspect {
     if (meter.idleMs === 0) this.averageMs = this.finding ? 0 : this.averageMs + stepMs;
   }
 
-  add({ normalMs, silentBesideMs }: Judgement, nowMs: number): void {
+  add({ normalMs, excusedMs = 0, isCertain, silentBesideMs }: Judgement, nowMs: number): void {
     const { idleMs, stalledMs, currentMs, recent } = this.meter;
     const isBetweenOperations = idleMs > 0 && recent.length > 0;
     if (!isBetweenOperations && stalledMs <= countedStallMs) {
-      const isSlow = idleMs === 0 && normalMs !== undefined && isMuchSlower(currentMs, normalMs, Boolean(this.finding));
+      const isSlow =
+        idleMs === 0 && normalMs !== undefined && isMuchSlower(currentMs - excusedMs, normalMs, Boolean(this.finding));
       if (isSlow) this.#figures = { ms: Math.max(...recent), peersMs: normalMs };
       this.slowness.observe(isSlow, nowMs);
+      if (isSlow && isCertain && this.finding) this.slowness.declareSlow(nowMs);
+      else if (isSlow && isCertain) this.slowness.observe(true, nowMs);
     }
     if (silentBesideMs === undefined) return;
     if (!this.#isSilent) this.#figures = { ms: stalledMs, peersMs: silentBesideMs };

@@ -68,7 +68,7 @@ export interface ProbeResponse {
   silenceMsMax?:
     | number
     | undefined;
-  /** The load of the broker explains late responses. */
+  /** The broker uses over a quarter of a core. Without work_ms, that explains all late responses. */
   isBusy: boolean;
   /** The duration of its recent syncs. Absent if it had none. */
   syncMs?:
@@ -81,7 +81,19 @@ export interface ProbeResponse {
     | boolean
     | undefined;
   /** The duration of a single call of its disk, of which one of those syncs can need many. Absent before 0.8.0. */
-  callMs?: number | undefined;
+  callMs?:
+    | number
+    | undefined;
+  /** A running total of the time for which its own work has kept requests waiting. Absent before 0.8.0. */
+  workMs?:
+    | number
+    | undefined;
+  /** The share of a core that its host would give it. Absent before 0.8.0, and if the system does not tell. */
+  availableShare?:
+    | number
+    | undefined;
+  /** A running total of the time for which it may have paused for any reason. Absent before 0.8.0. */
+  pausedMs?: number | undefined;
 }
 
 export interface RelayRequest {
@@ -411,6 +423,9 @@ function createBaseProbeResponse(): ProbeResponse {
     bytesPerSecond: 0,
     isReady: undefined,
     callMs: undefined,
+    workMs: undefined,
+    availableShare: undefined,
+    pausedMs: undefined,
   };
 }
 
@@ -433,6 +448,15 @@ export const ProbeResponse: MessageFns<ProbeResponse> = {
     }
     if (message.callMs !== undefined) {
       writer.uint32(49).double(message.callMs);
+    }
+    if (message.workMs !== undefined) {
+      writer.uint32(57).double(message.workMs);
+    }
+    if (message.availableShare !== undefined) {
+      writer.uint32(65).double(message.availableShare);
+    }
+    if (message.pausedMs !== undefined) {
+      writer.uint32(73).double(message.pausedMs);
     }
     return writer;
   },
@@ -496,6 +520,30 @@ export const ProbeResponse: MessageFns<ProbeResponse> = {
             }
 
             message.callMs = reader.double();
+            continue;
+          }
+          case 7: {
+            if (tag !== 57) {
+              break;
+            }
+
+            message.workMs = reader.double();
+            continue;
+          }
+          case 8: {
+            if (tag !== 65) {
+              break;
+            }
+
+            message.availableShare = reader.double();
+            continue;
+          }
+          case 9: {
+            if (tag !== 73) {
+              break;
+            }
+
+            message.pausedMs = reader.double();
             continue;
           }
         }
