@@ -26,9 +26,9 @@ export function memoryLimit(read = readSystemFile, hostBytes = totalmem()): numb
 /** Returns a meter for the socket buffers that count against a container's limit, which they do only in version 2. */
 export function socketMeter(read = readSystemFile, hostBytes = totalmem()): () => number {
   const counter = /^sock (\d+)/m;
-  const { paths } = controlGroups('memory', read);
+  const files = controlGroups('memory', read).paths.map((group) => `${group}/memory.stat`);
   // A group without the memory controller is charged to the nearest one above it.
-  const path = paths.map((group) => `${group}/memory.stat`).findLast((each) => counter.test(read(each)));
+  const path = files.findLast((each) => counter.test(read(each)));
   // A group without a limit may be a whole login session.
   if (path === undefined || memoryLimit(read, hostBytes) === hostBytes) return () => 0;
   return () => Number(counter.exec(read(path))?.[1] ?? 0);

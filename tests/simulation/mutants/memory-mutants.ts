@@ -59,8 +59,8 @@ export const memoryMutants: readonly Mutant[] = [
   },
   {
     name: 'count-the-sockets-of-the-host',
-    line: '.findLast((each) => counter.test(read(each)));',
-    wrong: '.find((each) => counter.test(read(each)));',
+    line: 'const path = files.findLast((each) => counter.test(read(each)));',
+    wrong: 'const path = files.find((each) => counter.test(read(each)));',
     ...ofSockets,
     file: `${service}memory-limit.ts`,
   },

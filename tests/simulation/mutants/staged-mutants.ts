@@ -64,6 +64,14 @@ export const stagedMutants: readonly Mutant[] = [
     test: tests.rules,
   },
   {
+    name: 'fail-a-transaction-at-a-replaced-leader',
+    file: `${transactions}partitions/transaction-links.ts`,
+    line: "if (lacksMarker && !(await leaders.confirm(partition))) return 'NOT_ENOUGH_REPLICAS';",
+    wrong: '',
+    guard: 'C15',
+    test: tests.races,
+  },
+  {
     name: 'ask-a-replaced-coordinator',
     file: `${transactions}partitions/transaction-links.ts`,
     line: "if (state.leaderEpoch < epochMin) return 'NOT_COORDINATOR';",
@@ -334,8 +342,8 @@ export const stagedMutants: readonly Mutant[] = [
   {
     name: 'check-the-member-only-before-the-wait',
     file: `${groups}group-offsets.ts`,
-    line: "const join: TransactionOfWrite['join'] = async (epochMin) => (await transaction.join(epochMin)) ?? refusal();",
-    wrong: "const join: TransactionOfWrite['join'] = async (epochMin) => transaction.join(epochMin);",
+    line: "const join: TransactionOfWrite['join'] = async (partition) => (await transaction.join(partition)) ?? refusal();",
+    wrong: "const join: TransactionOfWrite['join'] = async (partition) => transaction.join(partition);",
     guard: 'row 49: T17',
     test: tests.offsets,
   },

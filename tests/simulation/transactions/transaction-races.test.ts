@@ -27,6 +27,22 @@ test('a coordinator that has not heard of its successor cannot let a late batch 
   expect(log.logEndOffset, 'only the marker').toBe(1);
 });
 
+test('a replaced leader that lacks the marker of a transaction does not fail the next one', async () => {
+  const stage = await TransactionStage.start();
+  const { controller, one, other, producer } = stage;
+  const { sim } = stage.cluster;
+  const calls = stage.calls('ours');
+  await stage.move(topic, [one, other]);
+  await stage.move(states, [controller]);
+  expect(await sim.complete(calls.produce(firstBatch(producer)))).toBe(errorCodes.NONE);
+  sim.network.cut('c1', `b${one}`);
+  await stage.move(topic, [other]);
+  const { producer: next = producer } = await sim.complete(calls.end(producer, true));
+  expect(stage.replica(topic, one).isLeader, 'in its own view').toBe(true);
+  expect(await sim.complete(stage.calls('ours', one).produce(firstBatch(next)))).toBe(errorCodes.NOT_ENOUGH_REPLICAS);
+  expect(await sim.complete(calls.produce(firstBatch(next)))).toBe(errorCodes.NONE);
+});
+
 /** The marker of a committed transaction cannot reach its partition, and the next transaction writes to another one. */
 async function withDelayedMarker() {
   const stage = await TransactionStage.start();

@@ -45,10 +45,10 @@ export class TransactionStage {
     this.admin = this.client.admin();
   }
 
-  calls(protocol: TransactionProtocol): TransactionCalls {
+  calls(protocol: TransactionProtocol, toBroker?: number): TransactionCalls {
     const { cluster } = this;
     const stateOf = (name: string, index: number) =>
-      index === 0 ? { leader: cluster.leaderOf(name, 0) ?? -1 } : undefined;
+      index === 0 ? { leader: toBroker ?? cluster.leaderOf(name, 0) ?? -1 } : undefined;
     const leaders = { brokerIds: cluster.brokerIds, control: { stateOf } };
     return new TransactionCalls(leaders, cluster.client.runtime, { transactionalId, protocol });
   }

@@ -74,6 +74,6 @@ export function coordinateTransactions(
     joinTransaction: (request) => joinTransaction(coordinator, request),
     writeMarkers: markers.write,
   };
-  const links = new TransactionLinks({ ...shared, joinHere: peer.joinTransaction });
+  const links = new TransactionLinks({ ...shared, leaders: replication.leaders, joinHere: peer.joinTransaction });
   return { coordinator, lookup, links, markers, sender, peer, patterns: new CostlyPatterns(workersOf(runtime)) };
 }

@@ -1,4 +1,5 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
+import type { Partition } from '../replication/partition.ts';
 
 /** The transaction in which a coordinator writes records for its client. */
 export interface TransactionOfWrite {
@@ -7,7 +8,7 @@ export interface TransactionOfWrite {
    * Asks the transaction coordinator whether this partition belongs to the transaction, before the first records are
    * written. Resolves with undefined if it does.
    */
-  readonly join: (coordinatorEpochMin: number) => Promise<KafkaErrorName | undefined>;
+  readonly join: (partition: Partition) => Promise<KafkaErrorName | undefined>;
 }
 
 /** The origin of a record in an internal topic. */

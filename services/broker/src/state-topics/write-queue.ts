@@ -97,7 +97,7 @@ export class WriteQueue<StateRecord> {
       if (guard === undefined || guard === joined) return this.#appendInTransaction(batch, producer.id, guard);
       // The coordinator waits for the previous transaction to complete, and that transaction's marker invalidates the
       // guard.
-      const refusal = await join(partition.log.producers.coordinatorEpochOf(producer.id));
+      const refusal = await join(partition);
       if (refusal && !kafkaError(errorCodes[refusal]).retriable)
         partition.log.producers.verificationRefused(producer, guard);
       if (refusal !== undefined) return refusal;

@@ -76,7 +76,7 @@ export async function commitOffsetsInTransaction(
   const { errors, records } = recordsOf(coordinator, groupId, offsets);
   if (records.length === 0) return errors.map((error) => error ?? 'NONE');
   // The transaction coordinator can take seconds to respond. By then the next owner may have fetched the offsets.
-  const join: TransactionOfWrite['join'] = async (epochMin) => (await transaction.join(epochMin)) ?? refusal();
+  const join: TransactionOfWrite['join'] = async (partition) => (await transaction.join(partition)) ?? refusal();
   const outcome = await shard.writeInTransaction(records, { ...transaction, join });
   const code = outcome in commitCodeOf ? commitCodeOf[outcome as WriteOutcome] : (outcome as KafkaErrorName);
   return errors.map((error) => error ?? code);

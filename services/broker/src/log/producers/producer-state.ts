@@ -179,6 +179,12 @@ export class ProducerState {
     return this.table.get(producerId) !== undefined;
   }
 
+  /** Whether the producer has an open transaction with an earlier epoch. */
+  isOpenBefore(producerId: number, epoch: number): boolean {
+    const known = this.table.get(producerId);
+    return known !== undefined && known.transactionStart !== none && known.epoch < epoch;
+  }
+
   /** The highest coordinator epoch in the markers of the producer; -1 without one. */
   coordinatorEpochOf(producerId: number): number {
     return this.table.get(producerId)?.coordinatorEpoch ?? none;

@@ -50,14 +50,15 @@ export class TransactionVerifier {
   }
 
   async #verify(
-    { topic, topicId, index, log }: Partition,
+    partition: Partition,
     { records, transaction }: TransactionalAppend,
     guard: VerificationGuard,
   ): Promise<KafkaErrorName | undefined> {
+    const { topic, topicId, index, log } = partition;
     const producerId = readInt64(records, batchLayout.producerId);
     const producerEpoch = readInt16(records, batchLayout.producerEpoch);
     const request = { ...transaction, producerId, producerEpoch, topics: [{ topic, topicId, partitions: [index] }] };
-    const error = await this.#links.join(request, log.producers.coordinatorEpochOf(producerId));
+    const error = await this.#links.join(request, partition);
     if (error && !kafkaError(errorCodes[error]).retriable)
       log.producers.verificationRefused({ id: producerId, epoch: producerEpoch }, guard);
     return error;

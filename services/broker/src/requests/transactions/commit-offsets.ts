@@ -1,8 +1,7 @@
 import { apis, errorCodes } from '@naru/kafka-protocol';
 import { type groups, transactionMethods, type transactions } from '@naru/rpc';
 import { commitOffsetsInTransaction } from '../../groups/coordinator/group-offsets.ts';
-import { offsetsTopic } from '../../groups/coordinator/offsets-topic.ts';
-import { partitionOf } from '../../state-topics/key-partition.ts';
+import type { Partition } from '../../replication/partition.ts';
 import type { TransactionLinks } from '../../transactions/partitions/transaction-links.ts';
 import { errorFields } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
@@ -96,12 +95,10 @@ async function commitTransactionOffsets(
 ): Promise<groups.OffsetCommitResponse> {
   if (producer === undefined || commit === undefined) return { ...wireError('INVALID_REQUEST'), offsets: [] };
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation, offsets } = commit;
-  const join = async (coordinatorEpochMin: number) => {
-    const topic = coordinator.publisher.image.topics.get(offsetsTopic);
-    const partitions = [partitionOf(groupId, topic?.partitions.length ?? 1)];
-    const topics = [{ topic: offsetsTopic, topicId: topic?.id ?? '', partitions }];
+  const join = async (partition: Partition) => {
+    const topics = [{ topic: partition.topic, topicId: partition.topicId, partitions: [partition.index] }];
     const request = { transactionalId, producerId: producer.id, producerEpoch: producer.epoch, topics, isRegistered };
-    const error = await links.join(request, coordinatorEpochMin);
+    const error = await links.join(request, partition);
     // Clients retry a produce request after NOT_ENOUGH_REPLICAS, but some fail the transaction if a commit receives it.
     return error === 'NOT_ENOUGH_REPLICAS' ? 'COORDINATOR_NOT_AVAILABLE' : error;
   };

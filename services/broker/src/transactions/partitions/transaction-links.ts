@@ -3,6 +3,8 @@ import { peerMethods, RpcError, type replication } from '@naru/rpc';
 import { type Clock, sleep, type Timers } from '@naru/runtime';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { noLeader, type PartitionState } from '../../metadata/partition-state.ts';
+import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
+import type { Partition } from '../../replication/partition.ts';
 import type { PeerChannels } from '../../replication/peer-channels.ts';
 import { partitionOf } from '../../state-topics/key-partition.ts';
 import { transactionsTopic } from '../coordinator/transactions-topic.ts';
@@ -11,6 +13,7 @@ export interface TransactionLinksOptions {
   readonly brokerId: number;
   readonly publisher: MetadataPublisher;
   readonly peers: PeerChannels;
+  readonly leaders: LeaderConfirmation;
   /** Handles the request locally if this broker coordinates the transaction. */
   readonly joinHere: (request: replication.JoinTransactionRequest) => Promise<replication.JoinTransactionResponse>;
   readonly timers: Timers;
@@ -42,14 +45,17 @@ export class TransactionLinks {
 
   /**
    * Returns undefined if the first records of a transaction may be appended, because its coordinator will write a
-   * marker to each of the partitions. `epochMin` is the coordinator epoch of the producer's last marker in the
-   * partition.
+   * marker to the partition.
    */
-  async join(request: replication.JoinTransactionRequest, epochMin: number): Promise<KafkaErrorName | undefined> {
-    const { clock, timers } = this.#options;
+  async join(request: replication.JoinTransactionRequest, partition: Partition): Promise<KafkaErrorName | undefined> {
+    const { clock, timers, leaders } = this.#options;
+    const epochMin = partition.log.producers.coordinatorEpochOf(request.producerId);
     const untilMs = clock.monotonicMs() + waitMsMax;
     for (;;) {
       const error = await this.#ask(request, epochMin);
+      // The marker of the previous transaction may have gone to a successor that this leader does not know yet.
+      const lacksMarker = !error && partition.log.producers.isOpenBefore(request.producerId, request.producerEpoch);
+      if (lacksMarker && !(await leaders.confirm(partition))) return 'NOT_ENOUGH_REPLICAS';
       // A fenced producer aborts its transaction after this error, and stops at the next request to the coordinator.
       if (error === 'PRODUCER_FENCED') return 'INVALID_PRODUCER_EPOCH';
       if (error === undefined || !transientErrors.has(error)) return error;
