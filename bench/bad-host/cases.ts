@@ -127,10 +127,10 @@ const quietCases: Readonly<Record<string, Case>> = {
   pause: { title: 'One host pauses for half a second', inject: paused, isControl: true },
 };
 
-const underLoad = (each: Case, mbPerSecond = 15): Case => ({
+const underLoad = (each: Case): Case => ({
   ...each,
-  title: `${each.title}, at ${mbPerSecond} MB/s`,
-  background: flooded({ partitions: 6, perSecond: 1_000 * mbPerSecond }),
+  title: `${each.title}, at 15 MB/s`,
+  background: flooded({ partitions: 6, perSecond: 15_000 }),
 });
 
 const alsoUnderLoad = ['sync-300', 'hung-disk', 'starved', 'packet-loss', 'frozen', 'killed', 'all-sync-140'];
@@ -139,8 +139,8 @@ export const badHostCases: Readonly<Record<string, Case>> = {
   ...quietCases,
   ...Object.fromEntries(alsoUnderLoad.map((name) => [`${name}-busy`, underLoad(quietCases[name] as Case)])),
   'packet-loss-3-busy': underLoad({ title: 'One host loses 3 % of its packets', inject: lossy(0.03) }),
-  // At 15 MB/s, the delays of this limit are at the threshold of 25 ms.
-  'limited-busy': underLoad({ title: 'One broker has a limit of 0.26 cores', inject: limited(0.26) }, 20),
+  // With a quarter of a core, the delays of this load would only just reach the threshold of 25 ms.
+  'limited-busy': underLoad({ title: 'One broker has a limit of 0.15 cores', inject: limited(0.15) }),
   'all-limited-busy': underLoad({
     title: 'All brokers have a limit of 0.26 cores',
     inject: onAllHosts(limited(0.26)),

@@ -11,7 +11,7 @@ const burstMs = 500;
 const slowCallFactor = 3;
 /** A sync passes through the queue of the disk several times: with its data, with metadata, and with the flush. */
 const readsPerSync = 4;
-const queueMsMax = 250;
+const queueMsMax = 500;
 const silenceFactor = 15;
 /** For how long a lost packet shows that a link is lossy. */
 const lossyMs = 60_000;

@@ -65,7 +65,7 @@ test.each([
   ['wait behind a replay', { syncMs: 60, readBytesPerMs: 100_000, readMs: 30 }, []],
   ['are slow beside cached reads', { syncMs: 60, readBytesPerMs: 100_000, readMs: 1 }, ['0 syncs slow']],
   ['are as slow as a few reads', { syncMs: 60, readBytesPerMs: 2_000, readMs: 60 }, ['0 syncs slow']],
-  ['take longer than a queue explains', { syncMs: 400, readBytesPerMs: 20_000, readMs: 400 }, ['0 syncs slow']],
+  ['take longer than a queue explains', { syncMs: 700, readBytesPerMs: 20_000, readMs: 700 }, ['0 syncs slow']],
 ])('syncs that %s', async (_, disk, expected) => {
   const { first, slowAfter } = await monitors();
   Object.assign(first, disk);
