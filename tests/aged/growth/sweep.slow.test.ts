@@ -164,7 +164,8 @@ test.for(growths.map((growth) => [growth.name, growth] as const))(
       if (follower) {
         const share = (await stage.heapBytes()) / limitBytes;
         console.error(`${name}, then ${follower.name}, records and the backup: ${share.toFixed(2)} of the heap`);
-        expect.soft(share, 'the used share with both kinds').toBeLessThan(0.9);
+        // Partitions alone may take 90 %. From 94 %, no round of the backup begins.
+        expect.soft(share, 'the used share with both kinds').toBeLessThan(0.94);
         await cure(stage, follower, followerSteps ?? 0);
       }
 
