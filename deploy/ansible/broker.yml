@@ -97,13 +97,13 @@
     - name: Warn of started brokers that were not ready
       ansible.builtin.debug:
         msg: Broker {{ item }} runs, but was NOT READY. See sudo journalctl -u naru-broker@{{ item }}
-      loop: "{{ unready_brokers | selectattr('serves') | map(attribute='id') | list }}"
+      loop: "{{ unready_brokers | selectattr('has_joined') | map(attribute='id') | list }}"
 
     - name: Wait for the brokers that have not started
       ansible.builtin.include_role:
         name: broker
         tasks_from: wait-ready
-      loop: "{{ unready_brokers | rejectattr('serves') | map(attribute='number') | list }}"
+      loop: "{{ unready_brokers | rejectattr('has_joined') | map(attribute='number') | list }}"
       loop_control:
         loop_var: broker_number
       when: not (ansible_check_mode or is_restoring | default(false) | bool)

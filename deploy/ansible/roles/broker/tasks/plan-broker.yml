@@ -51,6 +51,8 @@
       id: "{{ broker_id }}"
       runs: "{{ service_runs | bool }}"
       serves: "{{ broker_serves | bool }}"
+      # /startupz succeeds as soon as the recovery of the logs begins. This metric appears at the end of the start.
+      has_joined: "{{ broker_responses.results[2].content | default('') is search('(?m)^naru_partitions ') }}"
       is_ready: "{{ broker_statuses[1] == 200 }}"
       is_pending: >-
         {{ not service_runs | bool or restart_all | bool and broker_serves | bool
