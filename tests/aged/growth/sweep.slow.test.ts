@@ -72,19 +72,12 @@ async function writeEverywhere({ client, wire }: Stage): Promise<void> {
   await inParallel(names.length, 4, (i) => retry(() => produce(wire, names[i] as string, batchOf(['value']))));
 }
 
-async function enableBackup({ client, broker }: Stage): Promise<void> {
-  const url = `file://${join(broker.directory, '../backup')}`;
-  // On a busy machine, the broker's check of the store can time out.
-  await expect.poll(() => client.admin().enableBackup({ url }), patiently).toBeDefined();
-}
-
 async function checkBackgroundWork(stage: Stage): Promise<void> {
   const admin = stage.client.admin();
-  const before = await admin.describeBackup();
-  await (before === undefined ? enableBackup(stage) : admin.requestBackupPoint());
-  const lastRound = async () => (await admin.describeBackup())?.lastPoint?.round ?? 0;
-  await expect.poll(lastRound, patiently).toBeGreaterThan(before?.lastPoint?.round ?? 0);
-  // The console's requests can time out too.
+  const url = `file://${join(stage.broker.directory, '../backup')}`;
+  // On a busy machine, the broker's check of the store and the console's requests can time out.
+  await expect.poll(() => admin.enableBackup({ url }), patiently).toBeDefined();
+  await expect.poll(async () => (await admin.describeBackup())?.lastPoint, patiently).toBeDefined();
   for (const view of ['overview', 'topics?sizes=true', 'groups?lag=true'])
     await expect.poll(() => stage.get(`console/api/${view}`), patiently).toBeDefined();
   await stage.get('metrics');
@@ -130,9 +123,6 @@ test.for(growths.map((growth) => [growth.name, growth] as const))(
       await stage.createTopics([topic], growth.partitions ?? 50);
       await application.start();
       await growth.prepare?.(stage);
-      const follower = followers.get(growth);
-      // Only a broker that knows of the backup keeps room for it.
-      if (follower) await enableBackup(stage);
       const before = await measure(stage);
       const steps = await growUntilRefused(stage, growth);
       const after = await measureWhenSteady(stage);
@@ -158,6 +148,7 @@ test.for(growths.map((growth) => [growth.name, growth] as const))(
       );
       await application.check();
       await application.restart();
+      const follower = followers.get(growth);
       const followerSteps = follower && (await growUntilRefused(stage, follower, (await stage.budget()).refusals));
       if (follower) await writeEverywhere(stage);
       await checkBackgroundWork(stage);

@@ -28,12 +28,6 @@ export const memoryMutants: readonly Mutant[] = [
     ...ofBackup,
   },
   {
-    name: 'keep-room-without-a-backup',
-    line: 'const bytes = this.backupBytes();',
-    wrong: 'const bytes = this.backupBytes() || 1;',
-    ...ofBackup,
-  },
-  {
     name: 'refuse-a-round-for-garbage',
     line: 'if (!fits()) resident.collect();',
     wrong: '',

@@ -42,7 +42,7 @@ export interface Neighbours {
 export interface Situation extends Pressure {
   /** What remains below `heapShares.full`, without any reserve. */
   readonly freeBytes: number;
-  /** What the existing partitions will add when all have records and a round runs. It is 0 without a backup. */
+  /** What the existing partitions will add when all have records and a round runs. */
   readonly latentBytes: number;
   readonly owners: Pick<Owners, 'largestBytes' | 'largestMetadataBytes'>;
   readonly neighbours: Neighbours;

@@ -46,7 +46,7 @@ export class MemoryBudget {
   promisedBytes = (): number => 0;
   /** The part of the estimates for the first records of logs that are still empty. It may walk the logs. */
   unwrittenBytes = (): number => 0;
-  /** The heap that a round of the backup takes, or 0 while the backup is not enabled. */
+  /** The heap that a round of the backup takes. */
   backupBytes = (): number => 0;
   /** The measured heap that only `unwrittenBytes` explains. It becomes `other` as the records arrive. */
   #hiddenBytes = 0;
@@ -80,7 +80,7 @@ export class MemoryBudget {
     return bytes === 0 || this.#heap === undefined ? 0 : bytes + this.#hiddenBytes + laterCodeBytes;
   }
 
-  /** Partitions that were admitted before the backup was enabled may have left no room for a round. */
+  /** Other state, or the partitions that an earlier release admitted, may have left no room for a round. */
   checkRoomForRound(): void {
     const [heap, resident] = [this.#heap, this.resident];
     if (heap === undefined || resident === undefined) return;

@@ -40,13 +40,13 @@ test.for([
 const bytes = { broker: 24.5e6, usedBroker: 28.5e6, empty: 12_200, written: 15_400, backedUp: 16_000 };
 
 /** One client creates empty partitions until it is refused. */
-function filled(heapMiB: number, isEnabled: boolean) {
+function filled(heapMiB: number) {
   const limitBytes = heapMiB * 1_048_576;
   const resident = { neededBytes: 0, limitBytes, collect: vi.fn() };
   const heap = { limitBytes, liveBytes: 0, resident, onCollected: () => {}, refresh: () => {} };
   const budget = new MemoryBudget(limitBytes, { monotonicMs: () => 0 }, heap as unknown as Heap);
-  const [logs, backup] = [{ count: 0, logs: [] as object[] }, { isEnabled }];
-  let image = { ...emptyImage, backup };
+  const logs = { count: 0, logs: [] as object[] };
+  let image = emptyImage;
   const census = new MemoryCensus(budget, {
     brokerId: 1,
     image: () => image,
@@ -64,28 +64,22 @@ function filled(heapMiB: number, isEnabled: boolean) {
     budget.reconcile();
     budget.update();
   }
-  return { budget, heap, backup, count: logs.count, refusalOf };
+  return { budget, heap, count: logs.count, refusalOf };
 }
 
-test.each([96, 128, 256, 400])('with a backup, the partitions in %i MiB have room for records and a round', (size) => {
-  const { heap, count, refusalOf } = filled(size, true);
+test.each([96, 128, 256, 400])('the partitions in %i MiB have room for records and a round', (size) => {
+  const { heap, count, refusalOf } = filled(size);
   const share = (bytes.usedBroker + count * bytes.backedUp) / heap.limitBytes;
   expect(share).toBeLessThan(0.851);
   expect(share).toBeGreaterThan(0.83);
   expect(refusalOf('small', 50)).toBeUndefined();
 });
 
-test.each([96, 128, 256, 400])('without a backup, partitions fill three quarters of %i MiB', (size) => {
-  const { budget } = filled(size, false);
-  expect(budget.share + (100 * bytes.written) / budget.limitBytes).toBeGreaterThanOrEqual(0.75);
-});
-
-test('a backup that is enabled later has no rounds while records have taken their room', () => {
-  const { budget, heap, backup, count } = filled(128, false);
-  backup.isEnabled = true;
+test('no round begins in a heap that release 0.7.0 has filled with 6,200 partitions', () => {
+  const { budget, heap } = filled(128);
   budget.checkRoomForRound();
-  heap.liveBytes = bytes.usedBroker + count * bytes.written;
-  expect(() => budget.checkRoomForRound()).toThrow('is full (119 MiB of 128 MiB are in use)');
+  heap.liveBytes = bytes.usedBroker + 6_200 * bytes.written;
+  expect(() => budget.checkRoomForRound()).toThrow('is full (118 MiB of 128 MiB are in use)');
   heap.resident.collect.mockImplementation(() => {
     heap.liveBytes = 0.9 * heap.limitBytes;
   });

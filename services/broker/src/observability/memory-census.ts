@@ -41,8 +41,7 @@ export class MemoryCensus {
     const unopenedBytes = (): number => Math.max(0, this.#replicasCount - logs.count) * logBytes;
     budget.promisedBytes = () => openBytes() + shares.promisedBytes + unopenedBytes();
     budget.unwrittenBytes = () => sumOf(logs.logs, ({ sizeBytes }) => (sizeBytes === 0 ? itemBytes.firstRecords : 0));
-    budget.backupBytes = () =>
-      parts.image().backup?.isEnabled ? this.#partitionsCount * itemBytes.backedUpPartition : 0;
+    budget.backupBytes = () => this.#partitionsCount * itemBytes.backedUpPartition;
     budget.count('transactions', openBytes);
     budget.count('transactions', () => sumOf(groups.allShards, ({ committed }) => committed.undecided.bytes));
     budget.count('groups', () => sumOf(groups.allShards, ({ committed }) => committed.footprint.groupsBytes));
