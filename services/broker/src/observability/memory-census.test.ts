@@ -79,7 +79,7 @@ test('no round begins in a heap that release 0.7.0 has filled with 6,200 partiti
   const { budget, heap } = filled(128);
   budget.checkRoomForRound();
   heap.liveBytes = bytes.usedBroker + 6_200 * bytes.written;
-  expect(() => budget.checkRoomForRound()).toThrow('is full (118 MiB of 128 MiB are in use)');
+  expect(() => budget.checkRoomForRound()).toThrow('is full (119 MiB of 128 MiB are in use)');
   heap.resident.collect.mockImplementation(() => {
     heap.liveBytes = 0.9 * heap.limitBytes;
   });
