@@ -94,6 +94,7 @@ export const invariants: Readonly<Record<string, string>> = {
   Q6: 'no write of share state with an outdated epoch or sequence number is applied',
   Q7: 'below the limits, a waiting member receives any available record, and the lag reaches zero after the faults have healed',
   Q8: 'a rejected or exhausted record remains a dead job until it is deleted, evicted or retried on request, and a confirmed retry has returned it to the queue',
+  Q9: 'with `share.key.concurrency=N`, a job is delivered only while fewer than N earlier jobs of its key are stored as unfinished; with 1, it is not delivered after its successor, unless it was dead',
   // Scheduled records.
   D1: 'a confirmed scheduled record is delivered, unless a later call reports that it has replaced or cancelled it',
   D2: 'no scheduled record is in its topic before its time, even if one host has a wrong clock',

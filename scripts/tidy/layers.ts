@@ -162,7 +162,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   'services/broker/src/shares/core': {
     packages: ['runtime', 'rpc', 'kafka-protocol'],
-    within: ['groups/records/dead-job-page.ts'],
+    within: ['groups/records/dead-job-page.ts', 'groups/records/range-bitmap.ts'],
   },
   'services/broker/src/shares': {
     packages: ['runtime', 'rpc', 'record', 'observability', 'kafka-protocol'],

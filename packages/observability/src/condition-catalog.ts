@@ -455,7 +455,7 @@ const catalog = {
   'share-limit-reached': {
     of: ['broker'],
     severity: 'warning',
-    why: 'For 30 seconds, new records have waited because a share partition has too many locked or unfinished records.',
+    why: 'For 30 seconds, new records have waited because a share partition has too many locked or unfinished records, or too many that wait for their keys.',
     remedy: 'Repair the failing jobs of the group, or raise its `share.partition.max.record.locks`.',
   },
   'share-progress-blocked': {

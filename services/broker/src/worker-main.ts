@@ -6,6 +6,7 @@ import { filterBatchesTask, mapKeysTask } from './log/compaction/cleaning-tasks.
 import { recompressTask } from './requests/produce/recompress-task.ts';
 import { checkBatchTask } from './requests/produce/record-check.ts';
 import { copyLettersTask } from './shares/dead-letters/letter-format.ts';
+import { readKeysTask } from './shares/keys/read-keys.ts';
 
 serveTasks([
   mapKeysTask,
@@ -13,6 +14,7 @@ serveTasks([
   checkBatchTask,
   recompressTask,
   copyLettersTask,
+  readKeysTask,
   digestTask,
   matchTopicsTask,
 ]);

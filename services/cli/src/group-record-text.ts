@@ -79,13 +79,17 @@ function dataOfValue(record: GroupRecord, decodeMembers: boolean): object | null
     case 'share-member':
       return { ...record.value, takesAllPartitions: record.value.takesAllPartitions || undefined };
     case 'share-head': {
-      const { discarded, evicted, lost, deadLetterTopic, ...head } = record.value;
-      const tagged = Object.entries({ discarded, evicted, lost, deadLetterTopic });
+      const { discarded, evicted, lost, deadLetterTopic, isOrdered, ...head } = record.value;
+      const tagged = Object.entries({ discarded, evicted, lost, deadLetterTopic, isOrdered });
       return { ...head, ...Object.fromEntries(tagged.filter(([, value]) => value)) };
     }
     case 'share-slot':
       return {
-        ranges: record.value.ranges.map((one) => (one.failureCount < 0 ? { ...one, failureCount: undefined } : one)),
+        ranges: record.value.ranges.map(({ failureCount, unfinished, ...range }) => ({
+          ...range,
+          failureCount: failureCount < 0 ? undefined : failureCount,
+          unfinished: unfinished ? Buffer.from(unfinished).toString('base64') : undefined,
+        })),
       };
     case 'share-dead-jobs':
       return { ...record.value, jobs: Buffer.from(record.value.jobs).toString('base64') };

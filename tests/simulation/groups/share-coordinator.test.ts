@@ -14,7 +14,10 @@ import { batch, call, cluster, connect, idOf, produce, start, topic } from '../k
 const groupId = 'jobs';
 const range = { firstOffset: 3, lastOffset: 4, deliveryCount: 1, state: 0, dueMs: 2 ** 50 };
 const totals = { dead: 1, discarded: 1, evicted: 0, lost: 2, deadLetterTopic: 'letters' };
-const progress = { head: { nextOffset: 8, lastBatchEpoch: 0, ...totals }, slots: [{ index: 0, ranges: [range] }] };
+const progress = {
+  head: { nextOffset: 8, lastBatchEpoch: 0, isOrdered: true, ...totals },
+  slots: [{ index: 0, ranges: [range] }],
+};
 let admin: ReturnType<Client['admin']>;
 
 const done = <Result>(work: Promise<Result>): Promise<Result> => cluster.sim.complete(work);
@@ -102,7 +105,13 @@ test('Q6: writes are fenced by unreplicated records and by the next coordinator'
     expect(await write(stateEpoch, ...cases.map(([one]) => one))).toEqual(cases.map(([, error]) => error));
     await failOver();
   }
-  expect(await load({ leaderEpoch: 6 })).toEqual({ errorCode: 0, stateEpoch, sequence: 1, ...progress });
+  expect(await load({ leaderEpoch: 6 })).toEqual({
+    errorCode: 0,
+    hasFenced: true,
+    stateEpoch,
+    sequence: 1,
+    ...progress,
+  });
   expect(await write(stateEpoch, { sequence: 2 })).toEqual(['FENCED_LEADER_EPOCH']);
   expect(errorOf(await load())).toBe('FENCED_LEADER_EPOCH');
   expect(await heartbeat(1)).toMatchObject({ errorCode: 0, memberEpoch: 1 });

@@ -52,6 +52,11 @@ export const itemBytes = {
   sharePartition: 5_000,
   /** Consecutive unfinished jobs with the same history, on their leader. */
   jobRange: 150,
+  /** With `share.key.concurrency`: a job that has a turn, with its key, and a job that waits for one. */
+  jobTurn: 350,
+  queuedJob: 14,
+  /** A bitmap of up to 256 such jobs. */
+  jobBitmap: 280,
   /** Outside the heap. */
   deadJob: 4,
   /** A partition in a share session, or in a fetch that is waiting. */

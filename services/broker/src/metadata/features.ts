@@ -31,8 +31,8 @@ export const supportedFeatures = {
   recorded_removals: 1,
   /** 1: relays calls between brokers, describes its cleanup, and serves ranges for repairs. */
   peer_assistance: 1,
-  /** 1: coordinates share groups and serves their fetches (KIP-932). */
-  share_groups: 1,
+  /** 1: coordinates share groups and serves their fetches (KIP-932). 2: applies `share.key.concurrency`. */
+  share_groups: 2,
   /** 1: describes ranges of its logs, so that other replicas can compare theirs. 2: many in one request. */
   replica_comparison: 2,
   /** 1: tells other replicas which of its records have expired by the times of its own files. */

@@ -1,5 +1,6 @@
 import type { activity } from '@naru/rpc';
 import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
+import { unfinishedCount } from '../groups/records/range-bitmap.ts';
 import type { StoredPartition } from '../groups/share/group-state.ts';
 import { requeuedCountOf } from '../groups/share/progress.ts';
 import { type MetadataImage, topicById } from '../metadata/metadata-image.ts';
@@ -27,7 +28,7 @@ export function* sharePositions(
 function positionOf(stored: StoredPartition): number {
   let position = (stored.head?.nextOffset ?? 0) - requeuedCountOf(stored);
   for (const ranges of stored.slots.values()) {
-    for (const { firstOffset, lastOffset } of ranges) position -= lastOffset - firstOffset + 1;
+    for (const range of ranges) position -= unfinishedCount(range);
   }
   return position;
 }

@@ -55,7 +55,7 @@ export class Acquisition {
     const { refusesSuspect, prefersNew } = this.#room;
     for (;;) {
       const offer = this.#state.offer(this.#holder, this.#cache.endOffset, !refusesSuspect, prefersNew);
-      const batch = offer && this.#cache.batchAt(offer.firstOffset, offer.kind === 'new');
+      const batch = offer && this.#cache.batchAt(offer.firstOffset, this.#isSequential(offer.kind));
       if (offer === undefined || batch === undefined) return undefined;
       const { firstOffset } = offer;
       if (batch.isDeliverable && batch.firstOffset <= firstOffset) return offer;
@@ -71,7 +71,7 @@ export class Acquisition {
     const end = Math.min(lastOffset + 1, firstOffset + Math.min(room.records, locks, room.batchSize ?? locks));
     let offset = firstOffset;
     while (offset < end) {
-      const batch = this.#cache.batchAt(offset, kind === 'new');
+      const batch = this.#cache.batchAt(offset, this.#isSequential(kind));
       if (!batch?.isDeliverable || batch.firstOffset > offset) break;
       if (batch.firstOffset !== this.#includedOffset && !held?.has(batch.firstOffset)) {
         // Only the first batch of a response may exceed its limit (KIP-74).
@@ -83,6 +83,10 @@ export class Acquisition {
       offset = batch.lastOffset + 1;
     }
     return Math.min(offset, room.batchSize === undefined ? end : lastOffset + 1) - 1;
+  }
+
+  #isSequential(kind: Offer['kind']): boolean {
+    return kind === 'new' && this.#state.order === undefined;
   }
 
   #noteEpoch({ leaderEpoch }: CachedBatch): void {

@@ -11,6 +11,8 @@ const readBytesMin = 65_536;
 const readBytesMax = 1_048_576;
 const readsPerPartitionMax = 16;
 const diskReadsMax = 8;
+/** The next jobs of different keys can lie in many places. */
+const scattered = { readsMax: 256, bytesMax: readsPerPartitionMax * readBytesMax };
 
 export interface CachedBatch extends Span {
   readonly bytes: Uint8Array;
@@ -31,15 +33,23 @@ interface CachedRead extends Span {
 export class CacheBudget {
   bytes = 0;
   diskReads = 0;
+  /** The tasks that read keys on threads. */
+  tasks = 0;
   /** The caches that are not empty, starting with the one that was filled least recently. */
   readonly caches = new Set<BatchCache>();
-  /** Called when a disk read has ended. */
+  /** Called when a disk read or a task has ended. */
   readonly waiting = new Set<() => void>();
+
+  wakeWaiting(): void {
+    for (const wake of this.waiting) wake();
+    this.waiting.clear();
+  }
 }
 
 /** The recent reads of a share partition, so that members who take a few records each do not read a batch again. */
 export class BatchCache {
   readonly isolation: Isolation;
+  isScattered = false;
   readonly #partition: Partition;
   readonly #budget: CacheBudget;
   readonly #onRead: () => void;
@@ -55,6 +65,10 @@ export class BatchCache {
     this.isolation = isolation;
     this.#budget = budget;
     this.#onRead = onRead;
+  }
+
+  get startOffset(): number {
+    return this.#partition.confirmedStartOffset;
   }
 
   get endOffset(): number {
@@ -130,8 +144,7 @@ export class BatchCache {
     const read = result?.kind === 'batches' ? this.#keep(offset, result) : undefined;
     if (read === undefined && offset >= this.#partition.confirmedStartOffset) this.#failedAtEnd = endOffset;
     if (this.#isClosed) this.close();
-    for (const onRead of this.#budget.waiting) onRead();
-    this.#budget.waiting.clear();
+    this.#budget.wakeWaiting();
   }
 
   #keep(offset: number, { records, sizeBytes, nextOffset, aborted = [] }: FetchedBatches): CachedRead | undefined {
@@ -154,7 +167,12 @@ export class BatchCache {
     const firstOffset = Math.min(offset, (batches[0] as CachedBatch).firstOffset);
     const read = { firstOffset, lastOffset: nextOffset - 1, batches, records, costBytes, isUsed: true };
     this.#reads.unshift(read);
-    this.#drop((oldest) => oldest === this.#reads[readsPerPartitionMax]);
+    let [count, bytes] = [0, 0];
+    this.#drop((older) => {
+      bytes += older.costBytes;
+      const isScattered = this.isScattered && count < scattered.readsMax && bytes <= scattered.bytesMax;
+      return count++ >= readsPerPartitionMax && !isScattered;
+    });
     budget.bytes += costBytes;
     budget.caches.delete(this);
     budget.caches.add(this);

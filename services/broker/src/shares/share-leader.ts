@@ -14,7 +14,7 @@ import { openingBytes, SharePartition, type SharePartitionOptions } from './shar
 import { notLeader } from './state-store.ts';
 
 export interface ShareLeaderOptions
-  extends Omit<SharePartitionOptions, 'counters' | 'budget' | 'onClosed' | 'onResized' | 'onPromised'> {
+  extends Omit<SharePartitionOptions, 'counters' | 'budget' | 'onClosed' | 'onResized' | 'onPromised' | 'mayLookFar'> {
   readonly publisher: MetadataPublisher;
   readonly replicas: ReplicaManager;
   /** Whether the coordinators on this broker are loading state, which the budget has not counted yet. */
@@ -33,6 +33,9 @@ export interface PartitionId {
   readonly topicId: string;
   readonly partition: number;
 }
+
+/** Looking ahead is optional, so it must not fill the memory that other clients need. */
+const lookAheadShare = 0.25;
 
 /** The share partitions that this broker leads. It has no timers and watches nothing until a member fetches. */
 export class ShareLeader {
@@ -61,6 +64,7 @@ export class ShareLeader {
         if (bytes === 0) this.bytesByPartition.delete(partition);
         else this.bytesByPartition.set(partition, bytes);
       },
+      mayLookFar: () => this.bytes < lookAheadShare * options.memory.limitBytes,
       onPromised: (bytes) => {
         this.promisedBytes += bytes;
       },

@@ -2,22 +2,25 @@ import type { Logger } from '@naru/observability';
 import type { shares } from '@naru/rpc';
 import { Alarm, backoffMs, type Clock, releaseAll, type Timers, type TurnEnd } from '@naru/runtime';
 import { readsCommitted, type ShareSettings } from '../groups/share/share-settings.ts';
+import { isCompacted } from '../log/log-config.ts';
 import type { MemoryBudget } from '../memory/budget.ts';
 import type { Client } from '../memory/owners.ts';
 import { itemBytes } from '../memory/sizes.ts';
 import type { Isolation, Partition } from '../replication/partition.ts';
 import type { Watcher } from '../replication/watchers.ts';
 import { Acquisition, type Room } from './acquisition.ts';
-import { BatchCache, type CacheBudget } from './batch-cache.ts';
+import { BatchCache } from './batch-cache.ts';
 import type { CoordinatorLinks } from './coordinator-links.ts';
+import type { KeyOrder } from './core/key-order.ts';
 import { type Holder, type Span, sizeOf } from './core/ranges.ts';
 import { changesOnlyLock, notAcquired, type ShareCounters, type ShareError } from './core/share-rules.ts';
 import { type Now, ShareState } from './core/share-state.ts';
 import type { DeadLetterWriter, DeadRange } from './dead-letters/dead-letter-writer.ts';
+import { KeyIndexer, type KeyIndexerOptions } from './keys/key-indexer.ts';
 import { type OffsetReset, reconcileWithLog, resetOffsetOf } from './log-position.ts';
 import { notLeader, StateStore } from './state-store.ts';
 
-export interface SharePartitionOptions {
+export interface SharePartitionOptions extends KeyIndexerOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly turnEnd: TurnEnd;
@@ -25,13 +28,14 @@ export interface SharePartitionOptions {
   readonly links: CoordinatorLinks;
   readonly letters: Pick<DeadLetterWriter, 'write'>;
   readonly counters: ShareCounters;
-  readonly budget: CacheBudget;
   readonly settingsOf: (groupId: string) => ShareSettings;
   readonly memory: MemoryBudget;
   /** Reports a change of the estimated memory, and of that which sessions have for this share partition. */
   readonly onResized: (partition: Partition, ownBytes: number, sessionBytes: number) => void;
   /** Reports a change of the part of that estimate which the heap does not hold yet. */
   readonly onPromised: (bytes: number) => void;
+  /** Whether the broker has room for more than `nearJobsMax` waiting jobs in a partition. */
+  readonly mayLookFar: () => boolean;
   readonly onClosed: (closed: SharePartition) => void;
 }
 
@@ -55,6 +59,8 @@ const turnMs = 20;
 const lettersPerWriteMax = 100;
 /** The jobs that a healthy queue has in progress take less than this, and need no admission. */
 const jobBytesMin = 2_000;
+const nearJobsMax = 10_000;
+const heldUpMs = 5_000;
 
 /** Runs the state machine of one group in one partition, for one leader epoch and one state epoch. */
 export class SharePartition implements Watcher {
@@ -75,8 +81,10 @@ export class SharePartition implements Watcher {
   readonly #committedReaders = new Set<Subscriber>();
   #settings: ShareSettings;
   #cache: BatchCache;
+  #indexer: KeyIndexer | undefined;
   #sweptMs: number;
   #usedMs: number;
+  #heldUpUntilMs = 0;
   #letterProblem: string | undefined;
   #lettersDueMs = 0;
   #letterFailures = 0;
@@ -123,8 +131,17 @@ export class SharePartition implements Watcher {
   }
 
   /** The limit for which new records are waiting. */
-  get limit(): ShareState['limit'] {
-    return this.state !== undefined && this.state.nextOffset < this.#cache.endOffset ? this.state.limit : undefined;
+  get limit(): ShareState['limit'] | 'look-ahead' {
+    const { state } = this;
+    if (state === undefined) return undefined;
+    const hasMore = Math.min(state.nextOffset, state.order?.unindexed.first ?? Infinity) < this.#cache.endOffset;
+    if (hasMore && state.limit === undefined && this.#options.clock.monotonicMs() < this.#heldUpUntilMs)
+      return 'look-ahead';
+    return hasMore || state.order?.ready.size ? state.limit : undefined;
+  }
+
+  get problem(): string | undefined {
+    return this.store.problem ?? this.#indexer?.problem;
   }
 
   get deadLetterProblem(): string | undefined {
@@ -176,6 +193,8 @@ export class SharePartition implements Watcher {
     const state = this.#advance(now);
     if (state === undefined || this.store.isFailing) return [];
     this.#admitJobs(state, holder.caller);
+    if (holder.ordersByKey) state.requestOrder();
+    if (state.order && !this.#prepareKeys(state, state.order, room, now.monotonicMs)) return [];
     const acquisition = new Acquisition(state, this.#cache, holder, room);
     const hasMore = acquisition.run(now, held);
     if (state.hasChanges && !this.store.isBusy && this.store.dueMs === undefined) this.wake();
@@ -187,6 +206,35 @@ export class SharePartition implements Watcher {
     this.#cache.moveTo(state.startOffset, state.nextOffset);
     this.#alarm.by(state.nextDeadlineMs(now));
     return [acquisition, hasMore];
+  }
+
+  /** Finds the jobs that have a turn. Returns whether this leader may deliver them now. */
+  #prepareKeys(state: ShareState, order: KeyOrder, room: Room, nowMs: number): boolean {
+    const { store } = this;
+    this.#cache.isScattered = true;
+    order.isCompacted = isCompacted(this.partition.log.config);
+    this.#indexer ??= new KeyIndexer(this.#options, this.#cache, this.wake);
+    if (this.#hasRoomFor(order)) this.#indexer.run(state, order, room.records);
+    if (nowMs < store.leasedFromMs) this.#alarm.by(store.leasedFromMs);
+    else if (nowMs < store.leasedUntilMs || state.availableCount(0) === 0) return true;
+    else if (!store.isBusy) {
+      store.requireCall();
+      this.wake();
+    }
+    return false;
+  }
+
+  #hasRoomFor({ queuedCount }: KeyOrder): boolean {
+    return queuedCount < nearJobsMax || this.#options.mayLookFar();
+  }
+
+  #stepKeys(state: ShareState, order: KeyOrder, nowMs: number): void {
+    const isAtLimit = order.isFull || state.withholdsNew || !this.#hasRoomFor(order);
+    // The limit comes and goes while a busy key advances.
+    if (isAtLimit && order.ready.size === 0 && this.waiting.size > 0) this.#heldUpUntilMs = nowMs + heldUpMs;
+    this.#indexer?.onTurn(order);
+    if (!this.store.isBusy) order.onStored();
+    if (order.awaitsWrite) this.store.requireCall();
   }
 
   /** Calls `done` when the acknowledgements are replicated or have failed. */
@@ -216,8 +264,9 @@ export class SharePartition implements Watcher {
   }
 
   #count(): number {
-    const { ranges = [], deadJobs } = this.state ?? {};
-    const jobBytes = ranges.length * itemBytes.jobRange + (deadJobs?.retryableCount ?? 0) * itemBytes.deadJob;
+    const { ranges = [], deadJobs, order } = this.state ?? {};
+    let jobBytes = ranges.length * itemBytes.jobRange + (deadJobs?.retryableCount ?? 0) * itemBytes.deadJob;
+    if (order !== undefined) jobBytes += bytesOf(order) + (this.#indexer?.bytes ?? 0);
     const bytes = this.closed ? 0 : this.state ? itemBytes.sharePartition + jobBytes : openingBytes;
     if (bytes !== this.#countedBytes) this.#options.onResized(this.partition, bytes - this.#countedBytes, 0);
     this.#countedBytes = bytes;
@@ -233,8 +282,8 @@ export class SharePartition implements Watcher {
     const addedBytes = this.#count() - this.#admittedBytes;
     if (addedBytes <= 0) state.withholdsNew = false;
     if (addedBytes <= 0 || state.withholdsNew) return;
-    // The coordinator stores the same jobs.
-    const bytes = { 'share-partitions': addedBytes, groups: addedBytes };
+    // The coordinator stores the same jobs, but not their keys.
+    const bytes = { 'share-partitions': addedBytes, groups: state.order ? addedBytes / 4 : addedBytes };
     state.withholdsNew = this.#options.memory.admit(client, { resource: this.groupId, bytes }) !== undefined;
     if (!state.withholdsNew) this.#admittedBytes += addedBytes;
   }
@@ -262,6 +311,7 @@ export class SharePartition implements Watcher {
     if (this.state !== undefined && this.#cache.isolation !== this.#isolation) {
       this.#cache.close();
       this.#cache = this.#newCache();
+      this.#indexer = undefined;
     }
     // The holder of an expired suspect can receive the records of its other partitions again.
     if (this.state?.advance(now, this.partition.confirmedStartOffset, this.#recordsIn))
@@ -280,6 +330,7 @@ export class SharePartition implements Watcher {
     const now = this.#now();
     const nowMs = now.monotonicMs;
     const state = this.#advance(now);
+    if (state?.order) this.#stepKeys(state, state.order, nowMs);
     if (nowMs >= this.#sweptMs + sweepIntervalMs) this.#sweep(nowMs);
     if (this.closed !== undefined) return;
     if (state !== undefined) {
@@ -310,6 +361,7 @@ export class SharePartition implements Watcher {
     const { state } = this;
     this.#sweptMs = nowMs;
     this.#cache.sweep();
+    this.#indexer?.sweep();
     // The room of a backlog that has ended is given up slowly, because the number of running jobs varies.
     this.#admittedBytes -= Math.max(0, this.#admittedBytes - this.#count() - jobBytesMin) / 64;
     if (state !== undefined) state.withholdsNew = false;
@@ -345,4 +397,9 @@ export class SharePartition implements Watcher {
     this.#lettersDueMs = problem === undefined ? 0 : clock.monotonicMs() + backoffMs(this.#letterFailures, 100, 5_000);
     this.wake();
   }
+}
+
+function bytesOf({ waiting, ready, unindexed, turnsCount, queuedCount }: KeyOrder): number {
+  const blocksCount = waiting.blocks.length + ready.blocks.length + unindexed.blocks.length;
+  return turnsCount * itemBytes.jobTurn + queuedCount * itemBytes.queuedJob + blocksCount * itemBytes.jobBitmap;
 }

@@ -48,6 +48,12 @@ const writeIntervalMs = 10;
 const checkIntervalMs = 60_000;
 /** A coordinator that is moving causes fewer failures. */
 const quietFailuresMax = 10;
+/**
+ * A leader that has been replaced must not repeat a job whose successor has run (Q9). It delivers only for this long
+ * after a call, and its replacement also waits until workers have returned the jobs that they have acquired ahead.
+ */
+const leaseMs = 500;
+const takeoverMs = leaseMs + 300;
 const createsNothing = { resetOffset: -1, logStartOffset: -1 };
 
 export const notLeader: ShareError = {
@@ -65,6 +71,11 @@ export class StateStore {
   dueMs: number | undefined;
   /** The name of the error with which the calls keep failing. */
   problem: string | undefined;
+  /** The time in which no other leader delivers the jobs of limited keys. */
+  leasedFromMs = 0;
+  leasedUntilMs = 0;
+  #startedMs = 0;
+  #lastCallMs = 0;
   readonly #options: StateStoreOptions;
   #phase: Phase = { name: 'idle' };
   /** The call that has not started yet. */
@@ -125,6 +136,7 @@ export class StateStore {
       if (!this.#options.links.beginLoad(this.#options.key, this.#options.onSettled)) return;
     }
     this.#next = new StateCall();
+    this.#startedMs = nowMs;
     this.#start(call, state?.hasChanges ? this.#writeAttempt(state, nowMs) : this.#loadAttempt(state));
   }
 
@@ -164,7 +176,7 @@ export class StateStore {
 
   /** Loads the state, or checks that the loaded state has not been reset. */
   #loadAttempt(state: ShareState | undefined): Attempt {
-    const { key, leaderEpoch, links, startOffsets, onLoaded } = this.#options;
+    const { key, leaderEpoch, links, startOffsets, onLoaded, clock } = this.#options;
     const offsets = state === undefined ? startOffsets() : createsNothing;
     return async () => {
       const loaded = await links.load({
@@ -178,6 +190,7 @@ export class StateStore {
       if (state === undefined) {
         this.stateEpoch = loaded.stateEpoch;
         this.#sequence = loaded.sequence;
+        if (loaded.hasFenced !== false || this.#failures > 0) this.leasedFromMs = clock.monotonicMs() + takeoverMs;
         onLoaded(loaded as StoredState);
       } else if (loaded.stateEpoch !== this.stateEpoch) return errorCodes.FENCED_STATE_EPOCH;
       else if (loaded.deadJobs !== undefined) state.attachDeadJobs(loaded.deadJobs);
@@ -196,9 +209,12 @@ export class StateStore {
     switch (name) {
       case 'NONE':
         this.#phase = { name: 'idle' };
+        this.#checkedMs = clock.monotonicMs();
+        // The time that the previous call took is added, because a slow coordinator must not stop the deliveries.
+        this.leasedUntilMs = Math.min(this.#startedMs + this.#lastCallMs, this.#checkedMs) + leaseMs;
+        this.#lastCallMs = this.#failures > 0 ? 0 : this.#checkedMs - this.#startedMs;
         this.#failures = 0;
         this.problem = undefined;
-        this.#checkedMs = clock.monotonicMs();
         call.hasSucceeded = true;
         for (const { done } of call.waiters.splice(0)) done();
         break;

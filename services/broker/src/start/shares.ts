@@ -1,4 +1,5 @@
 import { peerMethods } from '@naru/rpc';
+import { workersOf } from '@naru/runtime';
 import { interBrokerEntry } from '../requests/authorization/inter-broker-acl.ts';
 import { largeCost, smallCost } from '../requests/limits/request-costs.ts';
 import type { UnaryEntry } from '../requests/unary-entry.ts';
@@ -32,6 +33,8 @@ export function leadShares(context: BrokerContext, parts: Omit<TransactionParts,
       const { deadLetterTopic = '', copiesDeadRecords } = settings.share(groupId);
       return { deadLetterTopic, copiesRecord: copiesDeadRecords };
     }),
+    workers: workersOf(runtime),
+    decodedBytesMax: config['batch.max.decoded.bytes'],
     sessionsMax: config['group.share.max.share.sessions'],
     responseBytesMax: config['fetch.max.bytes'],
   });

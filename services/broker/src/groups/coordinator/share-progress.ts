@@ -58,12 +58,13 @@ export class ShareProgress {
     if (!decision.ok) {
       return notLoaded((await this.#options.leaders.confirm(shard.partition)) ? decision.error : 'NOT_COORDINATOR');
     }
+    const hasFenced = (storedOf(group.state, key)?.head?.leaderEpoch ?? Infinity) < request.leaderEpoch;
     const written = shard.writeShare(group, decision.records);
     // After the wait, the state could contain later records that are not replicated.
     const stored = storedOf(group.state, key);
     const loaded = stored?.head && loadProgress(stored, stored.head, request.wantsDeadJobs);
     const error = await written;
-    return error === 'NONE' && loaded ? { errorCode: errorCodes.NONE, ...loaded } : notLoaded(error);
+    return error === 'NONE' && loaded ? { errorCode: errorCodes.NONE, ...loaded, hasFenced } : notLoaded(error);
   }
 
   async write({ writes }: shareState.WriteShareStateRequest): Promise<shareState.WriteShareStateResponse> {

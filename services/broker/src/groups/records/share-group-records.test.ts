@@ -36,7 +36,8 @@ test('any ranges are stored exactly', () => {
   const ranges = fc
     .tuple(fc.maxSafeNat(), fc.maxSafeNat(), fc.nat(), fc.nat(3), fc.maxSafeNat(), fc.integer({ min: -1, max: 9 }))
     .map(([a, b, deliveryCount, state, dueMs, failureCount]) => {
-      return { firstOffset: Math.min(a, b), lastOffset: Math.max(a, b), deliveryCount, state, dueMs, failureCount };
+      const span = { firstOffset: Math.min(a, b), lastOffset: Math.max(a, b) };
+      return { ...span, deliveryCount, state, dueMs, failureCount, unfinished: null };
     });
   fc.assert(
     fc.property(fc.nat(63), fc.array(ranges), (slot, some) => {
@@ -45,12 +46,18 @@ test('any ranges are stored exactly', () => {
   );
 });
 
+test('a bitmap is stored exactly', () => {
+  const record = slotOf(1, [{ ...range, unfinished: Uint8Array.of(5) }]);
+  expect(again(record)).toEqual(record);
+});
+
 test.each([
   ['slot 64', slotOf(64, [range])],
   ['slot -1', slotOf(-1, [range])],
   ['a reversed range', slotOf(0, [{ ...range, lastOffset: 0 }])],
   ['an inexact offset', slotOf(0, [{ ...range, lastOffset: 2 ** 60 }])],
   ['an unknown state', slotOf(0, [{ ...range, state: 4 }])],
+  ['a bitmap of another length', slotOf(0, [{ ...range, lastOffset: 2 ** 40, unfinished: Uint8Array.of(5) }])],
   ['too many ranges', slotOf(0, Array(20_001).fill(range))],
 ])('%s is rejected', (_, record) => {
   expect(() => again(record)).toThrow(ProtocolError);

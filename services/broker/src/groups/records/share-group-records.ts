@@ -9,6 +9,7 @@ const slotsCount = 64;
 /** Twice the number of unfinished records at which a leader stops acquiring. */
 const rangesMax = 20_000;
 const rangeStateMax = 3;
+const bitmapBytesMax = 32;
 /** Over twice the number of half-full pages that the dead jobs of a leader can occupy. */
 const deadJobPagesMax = 4_096;
 
@@ -41,6 +42,7 @@ const codecs = {
     evicted: int64({ tag: 1, default: 0 }),
     lost: int64({ tag: 2, default: 0 }),
     deadLetterTopic: string({ tag: 3, default: '' }),
+    isOrdered: bool({ tag: 4, default: false }),
   }),
   'share-slot': valueCodec({
     ranges: structs({
@@ -50,6 +52,7 @@ const codecs = {
       state: int8(),
       dueMs: int64(),
       failureCount: int32({ tag: 0, default: -1 }),
+      unfinished: bytes({ tag: 1, nullable: '0+', default: null }),
     }),
   }),
   'share-dead-jobs': valueCodec({
@@ -107,7 +110,10 @@ function isPage({ stateEpoch, jobs }: ShareValue<'share-dead-jobs'>): boolean {
   }
 }
 
-function isRange({ firstOffset, lastOffset, deliveryCount, failureCount, state, dueMs }: StoredRange): boolean {
+function isRange(range: StoredRange): boolean {
+  const { firstOffset, lastOffset, deliveryCount, failureCount, state, dueMs, unfinished } = range;
+  const bitmapBytes = Math.floor(lastOffset / 8) - Math.floor(firstOffset / 8) + 1;
+  if (unfinished && (unfinished.length !== bitmapBytes || bitmapBytes > bitmapBytesMax)) return false;
   const hasOffsets = isCount(firstOffset) && isCount(lastOffset) && firstOffset <= lastOffset;
   const hasCounts = isCount(deliveryCount) && failureCount >= -1;
   return hasOffsets && hasCounts && isCount(dueMs) && isCount(state) && state <= rangeStateMax;
@@ -121,5 +127,9 @@ export function encodeShareValue({ kind, value }: ShareGroupRecord): Uint8Array 
 export function decodeShareRecord(key: ShareKey, value: Uint8Array | null): ShareGroupRecord {
   const record = { ...key, value: value && codecs[key.kind].decode(value) } as ShareGroupRecord;
   if (!isWithinLimits(record)) throw new ProtocolError('malformed', `a field of a ${key.kind} record is out of range`);
+  // The record outlives the buffer of the log.
+  for (const range of record.kind === 'share-slot' ? (record.value?.ranges ?? []) : []) {
+    if (range.unfinished) Object.assign(range, { unfinished: new Uint8Array(range.unfinished) });
+  }
   return record;
 }

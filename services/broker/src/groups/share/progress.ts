@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { shareState, shares } from '@naru/rpc';
 import { summarizePages } from '../records/dead-job-page.ts';
+import { unfinishedCount } from '../records/range-bitmap.ts';
 import {
   awaitsDeadLetter,
   encodeShareValue,
@@ -34,7 +35,7 @@ export function startProgress(
   start: Pick<Head, 'stateEpoch' | 'leaderEpoch' | 'nextOffset' | 'initialPartitions'>,
 ): ShareDecision {
   const { stateEpoch, leaderEpoch, nextOffset, initialPartitions } = start;
-  const totals = { dead: 0, discarded: 0, evicted: 0, lost: 0, deadLetterTopic: '' };
+  const totals = { dead: 0, discarded: 0, evicted: 0, lost: 0, deadLetterTopic: '', isOrdered: false };
   const head = { stateEpoch, leaderEpoch, sequence: 0, initialPartitions, nextOffset, lastBatchEpoch: -1, ...totals };
   const slots = [...(storedOf(state, key)?.slots.keys() ?? [])];
   return checked([headRecord(key, head), ...slots.map((slot) => slotRecord(key, slot, []))]);
@@ -49,13 +50,16 @@ export function claimProgress(key: Key, head: Head, leaderEpoch: number): ShareD
 /** The stored state in the form in which a leader loads it. */
 export function loadProgress(
   stored: StoredPartition,
-  { stateEpoch, sequence, nextOffset, lastBatchEpoch, dead, discarded, evicted, lost, deadLetterTopic }: Head,
+  { stateEpoch, sequence, leaderEpoch, initialPartitions, ...head }: Head,
   wantsDeadJobs = false,
 ): Omit<shareState.LoadShareStateResponse, 'errorCode'> {
-  const head = { nextOffset, lastBatchEpoch, dead, discarded, evicted, lost, deadLetterTopic };
   const slots = Array.from(stored.slots, ([index, ranges]) => ({
     index,
-    ranges: ranges.map(({ failureCount, ...range }) => (failureCount < 0 ? range : { ...range, failureCount })),
+    ranges: ranges.map(({ failureCount, unfinished, ...range }) => ({
+      ...range,
+      ...(failureCount >= 0 && { failureCount }),
+      ...(unfinished && { unfinished }),
+    })),
   }));
   if (!wantsDeadJobs) return { stateEpoch, sequence, head, slots };
   const pages = deadJobPagesOf(stored).map(({ index, bytes }) => ({ index, jobs: bytes }));
@@ -72,11 +76,11 @@ export function writeProgress(state: ShareGroupState, write: shareState.ShareSta
   if (write.stateEpoch !== head.stateEpoch) return { ok: false, error: 'FENCED_STATE_EPOCH' };
   if (write.leaderEpoch !== head.leaderEpoch) return { ok: false, error: 'FENCED_LEADER_EPOCH' };
   const { nextOffset, lastBatchEpoch, dead, deadLetterTopic = head.deadLetterTopic } = write.head;
-  const { discarded = head.discarded, evicted = head.evicted, lost = head.lost } = write.head;
+  const { discarded = head.discarded, evicted = head.evicted, lost = head.lost, isOrdered = false } = write.head;
   const totals = { dead, discarded, evicted, lost, deadLetterTopic };
   const pages = write.deadJobs?.pages ?? [];
   const records = [
-    headRecord(key, { ...head, sequence, nextOffset, lastBatchEpoch, ...totals }),
+    headRecord(key, { ...head, sequence, nextOffset, lastBatchEpoch, isOrdered, ...totals }),
     ...write.slots.map(({ index, ranges }) => slotRecord(key, index, ranges.map(storedRange))),
     ...pages.map(({ index, jobs }) => pageRecord(key, index, head, jobs)),
   ];
@@ -105,7 +109,7 @@ export function describeProgress(
   const ranges = [...slots.values()].flat().filter(({ lastOffset }) => lastOffset >= logStartOffset);
   const firstOf = ({ firstOffset }: StoredRange): number => Math.max(firstOffset, logStartOffset);
   const count = (some: readonly StoredRange[]): number =>
-    some.reduce((sum, range) => sum + range.lastOffset - firstOf(range) + 1, 0);
+    some.reduce((sum, range) => sum + unfinishedCount(range, logStartOffset), 0);
   const pages = deadJobPagesOf(stored);
   const requeued = summarizePages(pages, 'requeued', logStartOffset);
   return {
@@ -157,7 +161,8 @@ function slotRecord(
 
 function storedRange(range: shareState.ShareRange): StoredRange {
   const { firstOffset, lastOffset, deliveryCount, state, dueMs, failureCount = -1 } = range;
-  return { firstOffset, lastOffset, deliveryCount, state, dueMs, failureCount };
+  const unfinished = range.unfinished ? new Uint8Array(range.unfinished) : null;
+  return { firstOffset, lastOffset, deliveryCount, state, dueMs, failureCount, unfinished };
 }
 
 function pageRecord(key: Key, page: number, { stateEpoch }: Head, jobs: Uint8Array | undefined): ShareGroupRecord {

@@ -20,6 +20,8 @@ export interface ShareSettings {
   readonly retryBackoffMaxMs: number;
   readonly deadLetterTopic: string | undefined;
   readonly copiesDeadRecords: boolean;
+  /** Undefined if the group does not set it. */
+  readonly keyConcurrency?: number | undefined;
 }
 
 /** The group's own setting takes precedence over the request of a member. */

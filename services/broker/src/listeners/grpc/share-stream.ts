@@ -14,7 +14,7 @@ import { StreamBackpressure } from './stream-backpressure.ts';
 /** Memory of the acknowledgements of one partition until they are replicated. */
 const acknowledgementBytes = 1_024;
 /** See `ShareSessionStart.revision`. */
-const revision = 1;
+const revision = 2;
 
 export interface ShareStreamOptions extends SharedResources {
   readonly sessions: ShareSessions;

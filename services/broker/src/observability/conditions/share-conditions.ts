@@ -10,6 +10,8 @@ const limitedMs = 30_000;
 const limits = {
   locked: 'its members hold the maximum number of locks; raise share.partition.max.record.locks of the group',
   unfinished: 'too many records wait for a retry or a dead letter; correct the cause of the failures',
+  'look-ahead':
+    'the leader cannot look past the jobs that wait for their keys; correct the slow or failing jobs, or raise a small heap',
 };
 
 export function inspectShares(
@@ -25,7 +27,7 @@ export function inspectShares(
   });
   conditions.inspect(
     'share-progress-blocked',
-    inspection(shares, 'cannot load or store the progress', ({ store }) => store.problem),
+    inspection(shares, 'cannot load or store the progress', ({ problem }) => problem),
   );
   conditions.watch(
     'dead-letters-blocked',

@@ -16,7 +16,20 @@ const states = [
   ['locked_records', 'locked', 'Records that members of a share group hold'],
   ['delayed_records', 'delayed', 'Records that wait for the time of their next delivery'],
   ['pending_dead_letters', 'awaitingDeadLetter', 'Records whose dead letter has not been written yet'],
+  ['key_waiting_records', 'queued', 'Records that the leader has read, and that wait for earlier records of their key'],
+  [
+    'look_ahead_exhausted',
+    'isHeldUp',
+    '1 while members are idle because the leader cannot look past the waiting records',
+  ],
 ] as const;
+
+interface Row extends messages.ShareProgress {
+  readonly group: string;
+  readonly partition: Partition;
+  readonly queued: number | undefined;
+  readonly isHeldUp: number | undefined;
+}
 
 /** The metrics of the share partitions that this broker leads. The coordinator reports their lag. */
 export function registerShareMetrics(metrics: Metrics, shares: ShareLeader): void {
@@ -28,12 +41,14 @@ export function registerShareMetrics(metrics: Metrics, shares: ShareLeader): voi
     const name = 'kafka.server:type=ShareGroupMetrics,name=RecordAcknowledgementsPerSec';
     metrics.total(name, 'Records that share groups have acknowledged', () => shares.counters[counter], { acktype });
   }
-  metrics.table<messages.ShareProgress & { readonly group: string; readonly partition: Partition }>({
+  metrics.table<Row>({
     labelNames: ['consumergroup', 'topic', 'partition'],
     *rows() {
       for (const one of shares.partitions) {
         const progress = one.progress();
-        if (progress) yield { ...progress, group: one.groupId, partition: one.partition };
+        const order = one.state?.order;
+        const ofKeys = { queued: order?.queuedCount, isHeldUp: order && Number(one.limit === 'look-ahead') };
+        if (progress) yield { ...progress, ...ofKeys, group: one.groupId, partition: one.partition };
       }
     },
     labelsOf: ({ group, partition }) => [group, partition.topic, String(partition.index)],

@@ -23,6 +23,7 @@ import {
   type MetadataImage,
   noConfig,
 } from '../../metadata/metadata-image.ts';
+import { upgradeRefusal } from '../../shares/keys/refusals.ts';
 import { Access } from '../authorization/access.ts';
 import { eachItem, type Rule } from '../authorization/acl-rule.ts';
 import { needOnNamed } from '../authorization/required-acls.ts';
@@ -66,8 +67,8 @@ export interface BrokerSettings {
   readonly logThreshold?: LogThreshold | undefined;
   readonly logger?: Logger;
   readonly deadLetterPrefix?: string;
-  /** Checks the permissions that depend on the values of a change. */
-  readonly refusalOf?: (change: broker.ConfigAlteration) => Refusal | undefined;
+  /** Checks the permissions and features that depend on the values of a change. */
+  readonly refusalOf?: (change: broker.ConfigAlteration) => Pick<Refusal, 'error' | 'message'> | undefined;
 }
 
 type Alterations = RequestOf<typeof apis.incrementalAlterConfigs>['resources'];
@@ -98,7 +99,11 @@ export const alterConfigsApi = defineApi(brokerMethods.alterConfigs, {
       scheduler,
       deadLetterPrefix: effective({ describe }, { type: 'broker', name: String(describe.brokerId) }, prefixKey),
       refusalOf: (change) =>
-        deadLetterRefusal(change, overridesOf(admin.publisher.image, change.resource), new Access(authorizer, caller)),
+        deadLetterRefusal(
+          change,
+          overridesOf(admin.publisher.image, change.resource),
+          new Access(authorizer, caller),
+        ) ?? (Number(change.set['share.key.concurrency']) > 0 ? upgradeRefusal(admin.publisher.image) : undefined),
     }),
   atController: alterConfigsCall,
   audit: ({ resources }, { results }) =>

@@ -72,6 +72,12 @@ export const groupConfigDefinition = defineConfig({
     oneOf: ['read_committed', 'read_uncommitted'],
     doc: 'Whether records of open and aborted transactions are delivered.',
   },
+  'share.key.concurrency': {
+    type: 'int',
+    default: 0,
+    min: 0,
+    doc: "A job is delivered only while it is among this many first unfinished jobs of its key. 1 runs the jobs of each key in order, and 0 is no limit. If it is not set, a worker with orderBy: 'key' makes it 1.",
+  },
   'share.renew.acknowledge.enable': { type: 'boolean', default: true, doc: 'Whether locks can be renewed.' },
   'share.retry.backoff.ms': {
     type: 'int',
@@ -206,6 +212,7 @@ export function shareSettingsReader(
       retryBackoffMaxMs: values['share.retry.backoff.max.ms'],
       // An invalid name is kept, so that records wait for its correction and are not discarded.
       deadLetterTopic: overrides.get('errors.deadletterqueue.topic.name')?.trim() || undefined,
+      keyConcurrency: overrides.has('share.key.concurrency') ? values['share.key.concurrency'] : undefined,
       copiesDeadRecords: values['errors.deadletterqueue.copy.record.enable'],
     };
     cache.set(overrides, settings);

@@ -11,6 +11,7 @@ import type { Caller } from '../../security/caller.ts';
 import type { Room } from '../../shares/acquisition.ts';
 import type { Holder, Range } from '../../shares/core/ranges.ts';
 import { malformedAcknowledgement, notAcquired, type ShareError } from '../../shares/core/share-rules.ts';
+import { orderRefusal } from '../../shares/keys/refusals.ts';
 import type { PartitionId, ShareLeader } from '../../shares/share-leader.ts';
 import { openingBytes, type SharePartition, type Subscriber } from '../../shares/share-partition.ts';
 import type { StateCall } from '../../shares/state-store.ts';
@@ -72,6 +73,7 @@ export class ShareSession implements Holder, Expiring {
   readonly isWorker: boolean;
   readonly writesDeadLetters: boolean;
   readonly isolatesCrashes: boolean;
+  readonly ordersByKey: boolean;
   readonly deadLetterTopic: string | undefined;
   suspect: Range | undefined;
   /** The sender of the latest request, whose permissions apply. */
@@ -107,6 +109,7 @@ export class ShareSession implements Holder, Expiring {
     this.writesDeadLetters = member.writesDeadLetters;
     this.isolatesCrashes = (member.revision ?? 0) >= 1;
     this.deadLetterTopic = member.deadLetterTopic && clipped(member.deadLetterTopic).slice(0, topicNameLengthMax);
+    this.ordersByKey = member.ordersByKey ?? false;
     this.#wantsCommitted = member.readCommitted ?? false;
     this.caller = caller;
     this.#memory = new Holding(leader.options.memory, 'share-partitions', caller, member.groupId);
@@ -313,6 +316,7 @@ export class ShareSession implements Holder, Expiring {
       this.checkGroup();
       for (const entry of this.#entries.values()) this.#ready.add(entry);
     }
+    if (this.ordersByKey) this.#checkOrder();
     const demand = this.#demand;
     if (demand === undefined) return;
     const { maxRecords, maxBytes, refusesSuspect, prefersNew, batchSize, share } = demand;
@@ -326,6 +330,12 @@ export class ShareSession implements Holder, Expiring {
     if (delivery.partitions.length > 0 || delivery.hasMore || this.#slot === undefined) this.#respond(delivery);
     for (const { records } of delivery.partitions) releaseAll(records);
   };
+
+  #checkOrder(): void {
+    const { publisher, settingsOf } = this.#leader.options;
+    const refusal = orderRefusal(publisher.image, settingsOf(this.groupId).keyConcurrency);
+    if (refusal !== undefined) this.close(false, refusal);
+  }
 
   #hasBytes(minBytes: number): boolean {
     if (minBytes <= 1 || this.#slot === undefined) return true;

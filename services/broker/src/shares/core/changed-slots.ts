@@ -1,8 +1,10 @@
 import type { shareState } from '@naru/rpc';
+import { groupBy } from '@naru/runtime';
+import { blockOf, blockOffsets, type OffsetSet } from './offset-set.ts';
 import type { Range, RangeList, Span } from './ranges.ts';
+import { withWaitingJobs } from './stored-bitmaps.ts';
 import { encodeRange } from './stored-ranges.ts';
 
-const blockOffsets = 256;
 const slotsCount = 64;
 
 /** Tracks the slots in which the stored state of a share partition differs from the leader's. */
@@ -38,9 +40,13 @@ export class ChangedSlots {
   }
 
   /** Returns the changed slots, and treats them as stored from now on. */
-  take(all: RangeList): shareState.ShareSlot[] {
+  take(all: RangeList, waiting: OffsetSet | undefined): shareState.ShareSlot[] {
     for (const range of all.overlapping({ firstOffset: this.#storedNextOffset, lastOffset: this.nextOffset })) {
       this.#mark(Math.max(range.firstOffset, this.#storedNextOffset), Math.min(range.lastOffset + 1, this.nextOffset));
+    }
+    for (let offset = waiting?.next(this.#storedNextOffset); offset !== undefined && offset < this.nextOffset; ) {
+      this.#changed.add(slotOf(offset));
+      offset = waiting?.next((blockOf(offset) + 1) * blockOffsets);
     }
     this.#storedNextOffset = this.nextOffset;
     this.isEmpty = true;
@@ -58,12 +64,14 @@ export class ChangedSlots {
       }
     }
     this.#changed.clear();
+    if (!waiting?.size) return slots;
+    const stored = waiting.blocks.filter(
+      ({ index }) => index * blockOffsets < this.nextOffset && byIndex[index % slotsCount],
+    );
+    const blocks = groupBy(stored, ({ index }) => index % slotsCount);
+    for (const slot of slots) slot.ranges = withWaitingJobs(slot.ranges, blocks.get(slot.index) ?? [], this.nextOffset);
     return slots;
   }
-}
-
-function blockOf(offset: number): number {
-  return Math.floor(offset / blockOffsets);
 }
 
 function slotOf(offset: number): number {

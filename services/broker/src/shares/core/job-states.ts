@@ -19,6 +19,8 @@ export type RangeState =
   | 'available'
   /** Available, but delivered apart from other jobs, because it may have crashed a member. */
   | 'suspect'
+  /** Available or a suspect, but behind other jobs of its key. */
+  | 'blocked'
   | 'acquired'
   | 'delayed'
   /** Rejected or exhausted. A broker or a worker has yet to write its dead letter. */
@@ -49,12 +51,13 @@ const transitions = {
   endDelay: { from: ['delayed'], to: due },
   /** The delivery limit decides which jobs are suspects. */
   configure: { from: ['available', 'suspect'], to: ['available', 'suspect'] },
+  unblock: { from: ['blocked'], to: ['available', 'suspect'] },
   /** The broker has written the letter, or the group no longer has a dead-letter topic. */
   endLetter: { from: ['awaiting-letter'], to: ['dead'] },
   /** The log has no deliverable record at the offset. */
-  skip: { from: ['undelivered', 'delayed', ...due], to: ['finished'] },
+  skip: { from: ['undelivered', 'delayed', 'blocked', ...due], to: ['finished'] },
   /** After an unclean election, the offset belongs to another record. */
-  rewind: { from: ['delayed', ...due], to: ['undelivered'] },
+  rewind: { from: ['delayed', 'blocked', ...due], to: ['undelivered'] },
   retry: { from: ['dead'], to: ['requeued'] },
   admit: { from: ['requeued'], to: ['available'] },
 } as const satisfies Record<string, Transition>;

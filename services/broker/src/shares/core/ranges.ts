@@ -14,6 +14,7 @@ export interface Holder {
   /** A worker that reports when a job runs alone, so that a crash need not cost its other jobs an attempt. */
   readonly isolatesCrashes: boolean;
   readonly writesDeadLetters: boolean;
+  readonly ordersByKey?: boolean;
   readonly deadLetterTopic?: string | undefined;
   /** The suspect that it holds in any partition. Only `ShareState` changes this field. */
   suspect: Range | undefined;
@@ -56,6 +57,14 @@ export function needsLetter({ outcome }: History): boolean {
 
 export function sizeOf({ firstOffset, lastOffset }: Span): number {
   return lastOffset - firstOffset + 1;
+}
+
+export function offsetsOf(span: Span): number[] {
+  return Array.from({ length: sizeOf(span) }, (_, i) => span.firstOffset + i);
+}
+
+export function spanAt(offset: number): Span {
+  return { firstOffset: offset, lastOffset: offset };
 }
 
 /** Disjoint ranges, ordered by a time and then by offset. The limit of unfinished records bounds their number. */

@@ -26,6 +26,8 @@ export interface ShareRules {
   readonly retryBackoffMs: number;
   readonly retryBackoffMaxMs: number;
   readonly deadLetterTopic: string | undefined;
+  /** 0 is no limit. If it is undefined, a member can ask for 1. */
+  readonly keyConcurrency?: number | undefined;
 }
 
 /** Numbers of offsets, for all share partitions of a broker. */

@@ -1,5 +1,6 @@
 import { ackTypes, type shareState, type shares } from '@naru/rpc';
 import { assert } from '@naru/runtime';
+import { unfinishedOffsets } from '../../groups/records/range-bitmap.ts';
 import { ChangedSlots } from './changed-slots.ts';
 import { DeadJobs } from './dead-jobs.ts';
 import {
@@ -13,16 +14,19 @@ import {
   retryDelayMs,
   unlocked,
 } from './deliveries.ts';
-import { assertTransition, type JobEvent, type RangeState } from './job-states.ts';
+import { assertTransition, type JobEvent } from './job-states.ts';
+import { type KeyOrder, noKey, waitingBlocksMax } from './key-order.ts';
+import { blockOffsets, OffsetSet } from './offset-set.ts';
 import {
   type History,
   type Holder,
   type Lock,
   needsLetter,
+  offsetsOf,
   type Range,
-  RangeList,
   type Span,
   sizeOf,
+  spanAt,
 } from './ranges.ts';
 import {
   type AckName,
@@ -36,6 +40,7 @@ import {
   unfinishedMax,
 } from './share-rules.ts';
 import { decodeRange } from './stored-ranges.ts';
+import { UnfinishedJobs } from './unfinished-jobs.ts';
 
 export interface Now {
   readonly monotonicMs: number;
@@ -59,12 +64,16 @@ const finished = { state: 'finished' } as const;
 const undelivered = { state: 'undelivered' } as const;
 const noHistory: History = { deliveryCount: 0, failureCount: 0, outcome: 'released', dueMs: 0 };
 
+/** Blocked jobs must leave room for the undelivered jobs that they wait for. */
+const predecessorsMax = 100;
+/** Without room in the memory, a share partition still indexes this many jobs. */
+const indexedMin = 8;
+
 type Next = Range | Death | typeof finished | typeof undelivered;
 
 /**
  * The state machine of a share partition: the next undelivered offset, and the unfinished ranges and dead jobs below
- * it. Every range is also in the list of its state, so that a fetch never visits the ranges that it cannot acquire.
- * `job-states.ts` has the states and their transitions.
+ * it. `job-states.ts` has the states and their transitions.
  */
 export class ShareState {
   /** See `ShareHead`. */
@@ -72,6 +81,8 @@ export class ShareState {
   readonly deadJobs = new DeadJobs();
   /** While the memory has no room for more unfinished or dead jobs, only the unfinished jobs are delivered. */
   withholdsNew = false;
+  /** See `ShareHead`. */
+  #isOrdered: boolean;
   #nextOffset: number;
   #rules: ShareRules;
   /** The time of the last `advance`, which dates the deaths of jobs. */
@@ -79,14 +90,9 @@ export class ShareState {
   readonly #totals: { dead: number; discarded: number; evicted: number; lost: number; deadLetterTopic: string };
   readonly #counters: ShareCounters;
   readonly #changed: ChangedSlots;
-  readonly #all = new RangeList();
-  readonly #lists: Readonly<Record<RangeState, RangeList>> = {
-    available: new RangeList(),
-    suspect: new RangeList(),
-    acquired: new RangeList(({ lock }) => (lock as Lock).untilMs),
-    delayed: new RangeList(({ dueMs }) => dueMs),
-    'awaiting-letter': new RangeList(),
-  };
+  readonly #jobs = new UnfinishedJobs();
+  readonly #all = this.#jobs.all;
+  readonly #lists = this.#jobs.lists;
 
   constructor({ head, slots, deadJobs }: StoredState, rules: ShareRules, counters: ShareCounters, now: Now) {
     const { dead, discarded = 0, evicted = 0, lost = 0, deadLetterTopic = '' } = head;
@@ -97,13 +103,18 @@ export class ShareState {
     this.#wallMs = now.wallMs;
     this.#counters = counters;
     this.#changed = new ChangedSlots(head.nextOffset);
+    this.#isOrdered = head.isOrdered ?? false;
+    const waiting = new OffsetSet();
     for (const stored of slots.flatMap(({ ranges }) => ranges)) {
       // A previous leader whose clock was far ahead must not hide a record for longer than any delay.
       const dueMs = Math.min(stored.dueMs, Math.ceil(now.wallMs) + delayMsMax);
       // After a loss in `__consumer_offsets`, a slot can be newer than the head. Those records are delivered again.
       const lastOffset = Math.min(stored.lastOffset, head.nextOffset - 1);
-      if (stored.firstOffset <= lastOffset) this.#add(unlocked({ ...decodeRange(stored), lastOffset, dueMs }, rules));
+      if (stored.firstOffset > lastOffset) continue;
+      if (stored.unfinished) for (const offset of unfinishedOffsets({ ...stored, lastOffset })) waiting.add(offset);
+      else this.#jobs.add(unlocked({ ...decodeRange(stored), lastOffset, dueMs }, rules));
     }
+    this.#reorder(waiting);
     if (deadJobs !== undefined) this.attachDeadJobs(deadJobs);
     this.configure(rules);
   }
@@ -112,8 +123,12 @@ export class ShareState {
     return this.#nextOffset;
   }
 
+  get order(): KeyOrder | undefined {
+    return this.#jobs.order;
+  }
+
   get startOffset(): number {
-    return this.#all.first?.firstOffset ?? this.#nextOffset;
+    return Math.min(this.#all.first?.firstOffset ?? this.#nextOffset, this.order?.waiting.first ?? Infinity);
   }
 
   get ranges(): readonly Range[] {
@@ -130,18 +145,34 @@ export class ShareState {
 
   /** The limit that prevents the acquisition of new records. */
   get limit(): 'locked' | 'unfinished' | undefined {
-    if (this.#all.offsetsCount >= unfinishedMax) return 'unfinished';
+    if (this.#room <= 0) return 'unfinished';
     return this.freeLocks <= 0 ? 'locked' : undefined;
+  }
+
+  get #room(): number {
+    return unfinishedMax + Math.min(this.#lists.blocked.offsetsCount, predecessorsMax) - this.#all.offsetsCount;
+  }
+
+  /** The job whose key is needed next, or infinity. */
+  get offsetToIndex(): number {
+    const { order } = this;
+    if (order === undefined || this.#lacksMemory) return Infinity;
+    const looksAhead = order.concurrency < Infinity && !order.isFull && this.#offersNew;
+    return Math.min(order.unindexed.first, looksAhead ? this.#nextOffset : Infinity);
+  }
+
+  get #lacksMemory(): boolean {
+    return this.withholdsNew && (this.order?.indexedCount ?? Infinity) >= indexedMin;
   }
 
   /** Requeued jobs come first, which bounds the number of dead and requeued jobs together. */
   get #offersNew(): boolean {
-    if (this.withholdsNew) return false;
+    if (this.#lacksMemory) return false;
     return this.limit === undefined && this.deadJobs.counts.requeued === 0 && !this.deadJobs.isBehind;
   }
 
   get hasChanges(): boolean {
-    return !this.#changed.isEmpty || this.deadJobs.hasChanges;
+    return !this.#changed.isEmpty || this.deadJobs.hasChanges || this.order?.awaitsWrite === true;
   }
 
   /** A job moves between the slots and the pages of dead jobs within one write (Q8). */
@@ -149,7 +180,9 @@ export class ShareState {
     const { pages, evicted } = this.deadJobs.takeChanges();
     this.#totals.evicted += evicted.filter(({ hasLetter }) => !hasLetter).length;
     const head = { nextOffset: this.#changed.nextOffset, lastBatchEpoch: this.lastBatchEpoch, ...this.#totals };
-    return { head, slots: this.#changed.take(this.#all), deadJobs: { pages } };
+    const slots = this.#changed.take(this.#all, this.order?.waiting);
+    this.order?.onWrite();
+    return { head: this.#isOrdered ? { ...head, isOrdered: true } : head, slots, deadJobs: { pages } };
   }
 
   attachDeadJobs({ pages }: shareState.ShareDeadJobs): void {
@@ -162,9 +195,10 @@ export class ShareState {
 
   progress(endOffset: number): Omit<shares.ShareProgress, 'leaderEpoch'> {
     const requeued = this.deadJobs.summary('requeued');
+    const undeliveredCount = (this.order?.waiting.size ?? 0) + Math.max(0, endOffset - this.#nextOffset);
     return {
       startOffset: Math.min(this.startOffset, requeued.firstOffset),
-      lag: this.#all.offsetsCount + requeued.count + Math.max(0, endOffset - this.#nextOffset),
+      lag: this.#all.offsetsCount + requeued.count + undeliveredCount,
       locked: this.#lists.acquired.offsetsCount,
       delayed: this.#lists.delayed.offsetsCount,
       awaitingDeadLetter: this.#lists['awaiting-letter'].offsetsCount,
@@ -173,8 +207,42 @@ export class ShareState {
     };
   }
 
+  /** A member's wish for order lasts until the group has a setting of its own. */
+  requestOrder(isRequested = true): void {
+    const isOrdered = isRequested && this.#rules.keyConcurrency === undefined;
+    if (isOrdered !== this.#isOrdered) this.#changed.isEmpty = false;
+    this.#isOrdered = isOrdered;
+    if (this.#keyConcurrency === (this.order?.concurrency ?? Infinity)) return;
+    this.#reorder(this.order?.waiting ?? new OffsetSet());
+    // The new index does not know the jobs whose ends are not stored yet.
+    this.order?.pauseUntilStored();
+  }
+
+  get #keyConcurrency(): number {
+    return (this.#rules.keyConcurrency ?? Number(this.#isOrdered)) || Infinity;
+  }
+
+  #reorder(waiting: OffsetSet): void {
+    this.#jobs.reorder(this.#keyConcurrency, waiting, this.#rules, (offset) =>
+      this.#apply('unblock', spanAt(offset), (job) => (job.state === 'blocked' ? unlocked(job, this.#rules) : job)),
+    );
+  }
+
+  /** Notes the key of the job at `offsetToIndex`. */
+  index(offset: number, hash: number): void {
+    if (offset === this.#nextOffset) this.order?.waiting.add(this.#nextOffset++);
+    this.order?.index(offset, hash);
+  }
+
+  /** The log has no deliverable records in this span, which begins at `offsetToIndex`. */
+  indexGap(span: Span): void {
+    this.skip(span);
+    for (const offset of this.order?.unindexed.runsIn(span).flatMap(offsetsOf) ?? []) this.index(offset, noKey);
+  }
+
   configure(rules: ShareRules): void {
     this.#rules = rules;
+    this.requestOrder(this.#isOrdered);
     for (const affected of [...this.#lists.available.items, ...this.#lists.suspect.items]) {
       if (affected.outcome === 'abandoned') this.#apply('configure', affected, (range) => unlocked(range, rules));
     }
@@ -186,9 +254,15 @@ export class ShareState {
   /** An upper bound of the offsets that members could acquire now. */
   availableCount(endOffset: number): number {
     const lists = this.#lists;
-    const newCount = this.#offersNew ? Math.max(0, endOffset - this.#nextOffset) : 0;
+    const newOffset = this.order || !this.#offersNew ? this.offsetToIndex : this.#nextOffset;
+    const newCount = Math.max(0, endOffset - newOffset) + (this.#ready?.size ?? 0);
     const handedOver = this.#rules.deadLetterTopic === undefined ? lists['awaiting-letter'].offsetsCount : 0;
     return lists.available.offsetsCount + lists.suspect.offsetsCount + handedOver + newCount;
+  }
+
+  /** The undelivered jobs that have a turn. Unlike new records, they free memory and may precede requeued jobs. */
+  get #ready(): OffsetSet | undefined {
+    return this.order?.ready.size && this.limit === undefined && !this.deadJobs.isBehind ? this.order.ready : undefined;
   }
 
   /** Returns what the holder receives next. Records that were delivered before come first, unless `prefersNew`. */
@@ -196,13 +270,14 @@ export class ShareState {
     const rules = this.#rules;
     // Another record could crash the member and use up the last delivery of the suspect.
     if (holder.suspect !== undefined && isLastDelivery(holder.suspect, rules)) return undefined;
+    if (this.order?.isPaused) return undefined;
     const offerOf = (kind: Offer['kind'], firstOffset: number, count: number): Offer | undefined =>
       firstOffset < endOffset
         ? { kind, firstOffset, lastOffset: Math.min(firstOffset + count, endOffset) - 1 }
         : undefined;
-    const fresh = this.#offersNew
-      ? offerOf('new', this.#nextOffset, unfinishedMax - this.#all.offsetsCount)
-      : undefined;
+    const ready = this.#ready;
+    let fresh = ready && offerOf('new', ready.first, ready.runAt(ready.first, Math.min(this.#room, blockOffsets)));
+    if (this.order === undefined && this.#offersNew) fresh = offerOf('new', this.#nextOffset, this.#room);
     if (prefersNew && fresh !== undefined) return fresh;
     const exhausted =
       holder.writesDeadLetters && rules.deadLetterTopic === undefined ? this.awaitingLetter[0] : undefined;
@@ -226,9 +301,11 @@ export class ShareState {
     const lock = { holder, untilMs: now.monotonicMs + this.#rules.lockDurationMs, isSuspect, isIsolated: false };
     let history = noHistory;
     if (kind === 'new') {
-      assert(firstOffset === this.#nextOffset, 'Q1, Q2: new records are acquired in order, and only once');
-      this.#nextOffset = lastOffset + 1;
-      this.#add({ firstOffset, lastOffset, ...noHistory, state: 'acquired', lock });
+      const expectedOffset = this.order?.ready.first ?? this.#nextOffset;
+      assert(firstOffset === expectedOffset, 'Q1, Q2: new records are acquired in order, and only once');
+      if (this.order === undefined) this.#nextOffset = lastOffset + 1;
+      else this.order.stopWaiting(offer);
+      this.#jobs.add({ firstOffset, lastOffset, ...noHistory, state: 'acquired', lock });
     } else {
       this.#apply('acquire', offer, (range) => {
         assert(sizeOf(range) === sizeOf(offer), 'Q2: a repeated delivery lies within one unfinished range');
@@ -255,7 +332,12 @@ export class ShareState {
    * be acknowledged, and the broker still writes a dead letter with the origin of the record.
    */
   skip(span: Span): Span[] {
-    const skipped: Span[] = [];
+    if (this.order?.isCompacted) this.order.pauseUntilStored();
+    return this.#finish(span);
+  }
+
+  #finish(span: Span): Span[] {
+    const skipped = this.#dropWaiting(span);
     this.#apply('skip', span, (range) => {
       if (range.state === 'acquired' || (needsLetter(range) && this.#rules.deadLetterTopic !== undefined)) return range;
       skipped.push(range);
@@ -268,9 +350,20 @@ export class ShareState {
     return [...skipped, passed];
   }
 
+  #dropWaiting(span: Span): Span[] {
+    const runs = this.order?.waiting.runsIn(span) ?? [];
+    for (const run of runs) {
+      this.order?.stopWaiting(run);
+      this.order?.end(run, false);
+      this.#changed.add(run);
+    }
+    return runs;
+  }
+
   /** Called after loading. Forgets the offsets from `endOffset` on, which now belong to other records. */
   rewind(endOffset: number, lastBatchEpoch: number): void {
     this.#apply('rewind', { firstOffset: endOffset, lastOffset: this.#nextOffset }, () => undelivered);
+    this.#dropWaiting({ firstOffset: endOffset, lastOffset: this.#nextOffset });
     this.deadJobs.rewind(endOffset);
     this.#changed.rewind(endOffset);
     this.#nextOffset = endOffset;
@@ -332,10 +425,11 @@ export class ShareState {
     let lost = this.deadJobs.expire(logStartOffset);
     if (this.startOffset < logStartOffset) {
       const nextOffset = this.#nextOffset;
-      for (const span of this.skip({ firstOffset: 0, lastOffset: logStartOffset - 1 })) {
+      for (const span of this.#finish({ firstOffset: 0, lastOffset: logStartOffset - 1 })) {
         lost += span.firstOffset < nextOffset ? sizeOf(span) : recordsIn(span);
       }
     }
+    if (this.order?.concurrency === Infinity && this.order.waiting.size === 0) this.#reorder(this.order.waiting);
     this.#counters.lostToRetention += lost;
     this.#totals.lost += lost;
     return hasExpired;
@@ -368,20 +462,23 @@ export class ShareState {
    */
   admitRequeued(): void {
     if (this.deadJobs.counts.requeued === 0 || this.deadJobs.isBehind) return;
-    const room = Math.min(this.freeLocks - this.#lists.available.offsetsCount, unfinishedMax - this.#all.offsetsCount);
-    for (const { offset, state } of this.deadJobs.takeRequeued(room)) {
+    const room = Math.min(this.freeLocks - this.#lists.available.offsetsCount, this.#room);
+    const { order } = this;
+    const roomToWait = order ? waitingBlocksMax - order.waiting.blocks.length : room;
+    for (const { offset, state } of this.deadJobs.takeRequeued(Math.min(room, roomToWait))) {
       const admitted = unlocked({ firstOffset: offset, lastOffset: offset, ...noHistory }, this.#rules);
       assertTransition('admit', state, admitted.state);
       // A coordinator of release 0.4.0 may have stored an earlier admission of the job without the change of its page.
-      if (this.#all.overlapping(admitted).length > 0) continue;
-      this.#add(admitted);
+      if (this.#all.overlapping(admitted).length > 0 || order?.waiting.has(offset)) continue;
+      if (order === undefined) this.#jobs.add(admitted);
+      else for (const set of [order.waiting, order.unindexed]) set.add(offset);
       this.#changed.add(admitted);
     }
   }
 
   /** Called when the state is discarded, so that the holders of its suspects can receive other records. */
   close(): void {
-    for (const range of this.#lists.acquired.items.filter(({ lock }) => lock?.isSuspect)) this.#delete(range);
+    for (const range of this.#lists.acquired.items.filter(({ lock }) => lock?.isSuspect)) this.#jobs.delete(range);
   }
 
   #acknowledged(range: Range, name: AckName, delayMs: number | undefined, now: Now): Next {
@@ -424,12 +521,13 @@ export class ShareState {
       const after = nextOf(before);
       if (after === before) continue;
       assertTransition(event, before.state, after.state);
-      this.#delete(range);
-      if (range.firstOffset < firstOffset) this.#add({ ...range, lastOffset: firstOffset - 1 });
-      if (lastOffset < range.lastOffset) this.#add({ ...range, firstOffset: lastOffset + 1 });
+      this.#jobs.delete(range);
+      if (range.firstOffset < firstOffset) this.#jobs.add({ ...range, lastOffset: firstOffset - 1 });
+      if (lastOffset < range.lastOffset) this.#jobs.add({ ...range, firstOffset: lastOffset + 1 });
       if (after.state === 'dead') this.#recordDeath(before, after);
       else if (after.state === 'finished' || after.state === 'undelivered') this.#changed.add(before);
       else this.#replace(before, after);
+      if (this.order && !('firstOffset' in after)) this.order.end(before, event !== 'skip');
     }
   }
 
@@ -437,7 +535,7 @@ export class ShareState {
     const deliveries = after.deliveryCount - before.deliveryCount;
     const mayCount = before.state === 'acquired' && (needsLetter(after) || !isLastDelivery(before, this.#rules));
     assert(deliveries === 0 || (deliveries === 1 && mayCount), 'Q4: a delivery counts once, and within the limit');
-    this.#add(after);
+    this.#jobs.add(after);
     const isSame = deliveries === 0 && after.outcome === before.outcome && after.failureCount === before.failureCount;
     if (!isSame || after.dueMs > before.dueMs) this.#changed.add(before);
   }
@@ -454,20 +552,6 @@ export class ShareState {
     totals.dead += sizeOf(range);
     if (hasLetter) totals.deadLetterTopic = range.lock?.holder.deadLetterTopic ?? totals.deadLetterTopic;
     else totals.discarded += sizeOf(range);
-  }
-
-  #add(range: Range): void {
-    assert((range.state === 'acquired') === (range.lock !== undefined), 'Q3: exactly the acquired jobs have a lock');
-    assert((range.state === 'delayed') === range.dueMs > 0, 'Q4, Q7: exactly the delayed jobs wait for a due time');
-    this.#all.add(range);
-    this.#lists[range.state].add(range);
-    if (range.lock?.isSuspect) range.lock.holder.suspect = range;
-  }
-
-  #delete(range: Range): void {
-    this.#all.delete(range);
-    this.#lists[range.state].delete(range);
-    if (range.lock?.isSuspect) range.lock.holder.suspect = undefined;
   }
 }
 

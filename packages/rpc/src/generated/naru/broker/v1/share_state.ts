@@ -33,7 +33,11 @@ export interface ShareHead {
   discarded?: number | undefined;
   evicted?: number | undefined;
   lost?: number | undefined;
-  deadLetterTopic?: string | undefined;
+  deadLetterTopic?:
+    | string
+    | undefined;
+  /** A member has asked for the order of keys, and the group has no share.key.concurrency. Absent means false. */
+  isOrdered?: boolean | undefined;
 }
 
 /** The unfinished ranges of the blocks of 256 offsets whose number, modulo 64, is `index`. */
@@ -55,7 +59,14 @@ export interface ShareRange {
   /** The wall-clock time before which the range is not delivered, or 0. */
   dueMs: number;
   /** The deliveries that ended with a release. The default is `delivery_count` in state 0, and otherwise 0. */
-  failureCount?: number | undefined;
+  failureCount?:
+    | number
+    | undefined;
+  /**
+   * Only the offsets with a bit are unfinished, and these have no history. The lowest bit of the first byte stands for
+   * `first_offset`, rounded down to a multiple of 8. Releases before 0.8.0 deliver all offsets of the range.
+   */
+  unfinished?: Uint8Array | undefined;
 }
 
 export interface ShareDeadJobs {
@@ -93,7 +104,11 @@ export interface LoadShareStateResponse {
   head: ShareHead | undefined;
   slots: ShareSlot[];
   /** Set if they were requested, except by release 0.4.0. */
-  deadJobs?: ShareDeadJobs | undefined;
+  deadJobs?:
+    | ShareDeadJobs
+    | undefined;
+  /** This load has fenced the leader of an earlier epoch. Absent before 0.8.0. */
+  hasFenced?: boolean | undefined;
 }
 
 export interface WriteShareStateRequest {
@@ -237,6 +252,7 @@ function createBaseShareHead(): ShareHead {
     evicted: undefined,
     lost: undefined,
     deadLetterTopic: undefined,
+    isOrdered: undefined,
   };
 }
 
@@ -262,6 +278,9 @@ export const ShareHead: MessageFns<ShareHead> = {
     }
     if (message.deadLetterTopic !== undefined) {
       writer.uint32(58).string(message.deadLetterTopic);
+    }
+    if (message.isOrdered !== undefined) {
+      writer.uint32(64).bool(message.isOrdered);
     }
     return writer;
   },
@@ -335,6 +354,14 @@ export const ShareHead: MessageFns<ShareHead> = {
             message.deadLetterTopic = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.isOrdered = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -406,7 +433,15 @@ export const ShareSlot: MessageFns<ShareSlot> = {
 };
 
 function createBaseShareRange(): ShareRange {
-  return { firstOffset: 0, lastOffset: 0, deliveryCount: 0, state: 0, dueMs: 0, failureCount: undefined };
+  return {
+    firstOffset: 0,
+    lastOffset: 0,
+    deliveryCount: 0,
+    state: 0,
+    dueMs: 0,
+    failureCount: undefined,
+    unfinished: undefined,
+  };
 }
 
 export const ShareRange: MessageFns<ShareRange> = {
@@ -428,6 +463,9 @@ export const ShareRange: MessageFns<ShareRange> = {
     }
     if (message.failureCount !== undefined) {
       writer.uint32(48).int32(message.failureCount);
+    }
+    if (message.unfinished !== undefined) {
+      writer.uint32(58).bytes(message.unfinished);
     }
     return writer;
   },
@@ -491,6 +529,14 @@ export const ShareRange: MessageFns<ShareRange> = {
             }
 
             message.failureCount = reader.int32();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.unfinished = reader.bytes();
             continue;
           }
         }
@@ -700,7 +746,15 @@ export const LoadShareStateRequest: MessageFns<LoadShareStateRequest> = {
 };
 
 function createBaseLoadShareStateResponse(): LoadShareStateResponse {
-  return { errorCode: 0, stateEpoch: 0, sequence: 0, head: undefined, slots: [], deadJobs: undefined };
+  return {
+    errorCode: 0,
+    stateEpoch: 0,
+    sequence: 0,
+    head: undefined,
+    slots: [],
+    deadJobs: undefined,
+    hasFenced: undefined,
+  };
 }
 
 export const LoadShareStateResponse: MessageFns<LoadShareStateResponse> = {
@@ -722,6 +776,9 @@ export const LoadShareStateResponse: MessageFns<LoadShareStateResponse> = {
     }
     if (message.deadJobs !== undefined) {
       ShareDeadJobs.encode(message.deadJobs, writer.uint32(50).fork()).join();
+    }
+    if (message.hasFenced !== undefined) {
+      writer.uint32(56).bool(message.hasFenced);
     }
     return writer;
   },
@@ -785,6 +842,14 @@ export const LoadShareStateResponse: MessageFns<LoadShareStateResponse> = {
             }
 
             message.deadJobs = ShareDeadJobs.decode(reader, reader.uint32());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.hasFenced = reader.bool();
             continue;
           }
         }

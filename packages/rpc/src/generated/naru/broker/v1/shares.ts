@@ -181,7 +181,14 @@ export interface ShareSessionStart {
     | boolean
     | undefined;
   /** The topic to which the member writes dead letters. It only appears in descriptions of the group. */
-  deadLetterTopic?: string | undefined;
+  deadLetterTopic?:
+    | string
+    | undefined;
+  /**
+   * The session's partitions apply share.key.concurrency=1 to all members from now on, unless the group has that setting.
+   * Another value ends the session with INVALID_CONFIG. Leaders below revision 2 ignore this field.
+   */
+  ordersByKey?: boolean | undefined;
 }
 
 export interface ShareDemand {
@@ -1559,6 +1566,7 @@ function createBaseShareSessionStart(): ShareSessionStart {
     revision: undefined,
     readCommitted: undefined,
     deadLetterTopic: undefined,
+    ordersByKey: undefined,
   };
 }
 
@@ -1584,6 +1592,9 @@ export const ShareSessionStart: MessageFns<ShareSessionStart> = {
     }
     if (message.deadLetterTopic !== undefined) {
       writer.uint32(58).string(message.deadLetterTopic);
+    }
+    if (message.ordersByKey !== undefined) {
+      writer.uint32(64).bool(message.ordersByKey);
     }
     return writer;
   },
@@ -1655,6 +1666,14 @@ export const ShareSessionStart: MessageFns<ShareSessionStart> = {
             }
 
             message.deadLetterTopic = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.ordersByKey = reader.bool();
             continue;
           }
         }
