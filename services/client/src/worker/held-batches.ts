@@ -18,6 +18,7 @@ interface Batch extends shares.HeldBatch {
   /** A record is `taken` once a job has received it, and may have changed it. */
   readonly records: Map<number, DecodedRecord | 'taken'>;
   readonly original?: OriginalBatch;
+  takenCount?: number;
   /** Why the remaining records cannot be decoded. */
   failure?: Error;
 }
@@ -31,9 +32,12 @@ const noHeader = { lastOffset: -1, crc: -1, timestampType: 'CreateTime', partiti
 /** Decodes the deliveries of one session, and keeps the batches from which further records are likely to come. */
 export class HeldBatches {
   readonly #checkCrcs: boolean;
+  readonly #isScattered: boolean;
   #batches: Batch[] = [];
 
-  constructor(checkCrcs: boolean) {
+  /** With ordered keys, the records of a batch arrive in any order, and between those of many other batches. */
+  constructor(checkCrcs: boolean, isScattered = false) {
+    this.#isScattered = isScattered;
     this.#checkCrcs = checkCrcs;
   }
 
@@ -72,11 +76,15 @@ export class HeldBatches {
         const undecodable = content ? undefined : errorOf(record, batch);
         acquired.records.push({ record, delivery, undecodable, original: content && batch.original });
         used.delete(batch);
-        if (offset === delivery.lastOffset && covers(batch, offset + 1)) used.add(batch);
+        const hasMore = this.#isScattered
+          ? (batch.takenCount ?? 0) < batch.records.size && covers(batch, offset)
+          : covers(batch, offset + 1);
+        if (hasMore && (this.#isScattered || offset === delivery.lastOffset)) used.add(batch);
       }
     }
     this.forget(result);
-    this.#batches = [...this.#batches, ...[...used].slice(-batchesPerPartition)].slice(-batchesMax);
+    const kept = [...used].slice(this.#isScattered ? 0 : -batchesPerPartition);
+    this.#batches = [...this.#batches, ...kept].slice(-batchesMax);
     return acquired;
   }
 
@@ -119,11 +127,13 @@ interface Acquired {
   readonly gaps: shares.ShareAcknowledgement[];
 }
 
-function take({ records, original }: Batch, offset: number): DecodedRecord | undefined {
+function take(batch: Batch, offset: number): DecodedRecord | undefined {
+  const { records, original, takenCount = 0 } = batch;
   const record = records.get(offset);
   if (record === 'taken') return original?.recordAt(offset);
   if (record === undefined) return undefined;
   records.set(offset, 'taken');
+  batch.takenCount = takenCount + 1;
   // All decoded records without headers share one array.
   return record.headers.length > 0 ? record : { ...record, headers: [] };
 }

@@ -22,7 +22,7 @@ export interface SessionParts extends LockEvents {
   /** A stale delivery has taken so long, as in a stalled process, that other workers may have run its jobs. */
   onJobs(jobs: readonly Job[], isStale: boolean): void;
   /** Called with what each delivery reveals about the group's settings. */
-  onSettings(settings: Pick<shares.ShareFetchResponse, 'lockDurationMs' | 'readCommitted'>): void;
+  onSettings(settings: Pick<shares.ShareFetchResponse, 'lockDurationMs' | 'readCommitted' | 'revision'>): void;
   /** The session has ended, or a partition has left it. */
   onError(error: KafkaError): void;
 }
@@ -76,7 +76,7 @@ export class ShareSession {
     this.#brokerId = broker.id;
     this.#parts = parts;
     this.#createdMs = parts.cluster.nowMs();
-    this.#batches = new HeldBatches(parts.config['check.crcs']);
+    this.#batches = new HeldBatches(parts.config['check.crcs'], parts.start.ordersByKey);
     this.#link = parts.cluster.connections.dedicatedLink(broker);
     this.#stream = new BrokerStream({ brokerId: broker.id, link: this.#link }, shareMethods.shareFetch, {
       onResponse: (response) => this.#onResponse(response),

@@ -24,7 +24,8 @@ test.each([
   [{ signal: null, onSettled: 1 }, /^ConfigError: 'onSettled'.*'signal'/],
   [{ value: JSON }, /^ConfigError.*'deserialize'/],
   [{ autoOffsetReset: 'latest' }, /^ConfigError.*set share.auto.offset.reset for its group/],
-  [{ orderBy: 'key' }, /^ConfigError.*orderBy/],
+  [{ orderBy: 'partition' }, /'orderBy' of a worker must be 'key'/],
+  [{ priority: 1 }, /priority/],
 ])('a worker rejects %o', async (options, expected) => {
   const client = (await ScriptedCluster.start(1)).client();
   const start = async (): Promise<unknown> => client.worker({ ...valid, ...(options as object) }, () => {});

@@ -35,6 +35,11 @@ export interface WorkerOptions<K, V> extends WorkerConfigInput {
   readonly topics: readonly string[];
   /** Maximum number of handlers that run at the same time; default: 1. */
   readonly concurrency?: number | undefined;
+  /**
+   * With `'key'`, a job starts only when the earlier jobs of its key have completed or are dead. This then holds for
+   * the whole group. Where the brokers cannot keep that order, `done` rejects and no job runs. Default: any order.
+   */
+  readonly orderBy?: 'key' | undefined;
   /** For a worker, `attempts` defaults to the group's `share.delivery.count.limit`, and `backoffMs` to 1,000. */
   readonly retry?: RetryOptions | undefined;
   /**
@@ -85,6 +90,7 @@ export function checkWorkerOptions<K, V>(options: WorkerOptions<K, V>): void {
     ['undefined', 'function'].includes(typeof onSettled) || "'onSettled' must be a function",
     signal === undefined || typeof signal?.addEventListener === 'function' || "'signal' must be an AbortSignal",
     ['undefined', 'boolean'].includes(typeof options.skipSuperseded) || "'skipSuperseded' must be true or false",
+    [undefined, 'key'].includes(options.orderBy) || "'orderBy' of a worker must be 'key'",
     ...rateLimitChecks(options.rateLimit),
     ...outageChecks(options.pauseOnOutage),
   ].filter(isText);
@@ -99,6 +105,7 @@ export function copyOfOptions<K, V>(options: WorkerOptions<K, V>): WorkerOptions
     ...{ topics, concurrency, deadLetter, jobTimeoutMs, pauseOnOutage, rateLimit, skipSuperseded },
     retry: { attempts: retry?.attempts, backoffMs: retry?.backoffMs },
     onSettled: options.onSettled?.bind(options),
+    orderBy: options.orderBy,
     signal: options.signal,
   };
 }

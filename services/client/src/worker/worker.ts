@@ -13,6 +13,7 @@ import { GroupSettings } from './group-settings.ts';
 import type { Job } from './job.ts';
 import { JobQueue } from './job-queue.ts';
 import { JobRunner, type JobRunnerParts } from './job-runner.ts';
+import { isOrderRefusal, unorderedError } from './key-order.ts';
 import { Leaders } from './leaders.ts';
 import { OutageDetector } from './outage-detector.ts';
 import { RateLimit } from './rate-limit.ts';
@@ -58,7 +59,7 @@ const leaveMsMax = 5_000;
 
 /**
  * Runs the records of topics as jobs, which it shares with the other members of a share group. Each job runs at least
- * once, and jobs run in any order.
+ * once, and without `orderBy` jobs run in any order.
  */
 export class Worker<K = Buffer, V = Buffer> {
   /**
@@ -129,10 +130,12 @@ export class Worker<K = Buffer, V = Buffer> {
         ...this.#name,
         revision: sessionRevision,
         readCommitted,
+        ordersByKey: options.orderBy && true,
         writesDeadLetters: parts.deadLetter !== undefined,
         deadLetterTopic: typeof options.deadLetter === 'string' ? options.deadLetter : undefined,
       },
       onSettings: (applied) => {
+        this.#checkOrder(applied.revision ?? 0);
         this.#lockDurationMs = applied.lockDurationMs || this.#lockDurationMs;
         if (readCommitted && !applied.readCommitted) void settings.checkIsolation();
       },
@@ -212,7 +215,14 @@ export class Worker<K = Buffer, V = Buffer> {
     return this.close();
   }
 
+  /** A closing worker returns the jobs that it receives. */
+  #checkOrder(revision?: number): void {
+    const error = this.#parts.options.orderBy && unorderedError(this.#parts.cluster, revision);
+    if (error) this.#fail(error);
+  }
+
   #route(): void {
+    this.#checkOrder();
     if (this.#closeByMs === undefined) this.#leaders.route(this.#membership.assignment);
   }
 
@@ -272,6 +282,7 @@ export class Worker<K = Buffer, V = Buffer> {
   #onError(error: KafkaError): void {
     const { metadata, problems, config } = this.#parts.cluster;
     if (error.fatal || error instanceof AuthorizationError) this.#fail(error);
+    if (this.#parts.options.orderBy && isOrderRefusal(error)) this.#fail(error);
     // An error that does not recur at the next retry expires before it is logged.
     const expiryMs = 2 * config['retry.backoff.max.ms'];
     problems.report('fetch', () => `cannot fetch jobs: ${error.message}`, { expiryMs, logAfterMs: 2 * expiryMs });
