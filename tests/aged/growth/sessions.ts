@@ -99,6 +99,30 @@ export const unfinishedJobs: Growth = {
   },
 };
 
+/** Each group holds the first job of 1,000 keys, and indexes all others in its search for more. */
+export const waitingJobs: Growth = {
+  ...ofShares,
+  name: 'jobs that wait for their keys',
+  steps: 200,
+  width: 4,
+  partitions: 1,
+  async prepare(stage) {
+    const jobs = range(100_000).map((i) => ({ topic, key: `${i % 1_000}`, value: '' }));
+    await stage.client.producer({ batchSize: 16_384 }).sendMany(jobs);
+    const set = { 'share.auto.offset.reset': 'earliest', 'share.key.concurrency': '1' };
+    await configure(
+      stage,
+      'group',
+      range(200).map((i) => nameOf(i)),
+      set,
+    );
+  },
+  async step(stage, i) {
+    const fetch = await openSession(stage, nameOf(i));
+    while ((await fetch([0], { maxWaitMs: 500 })).length > 0);
+  },
+};
+
 export const shareOffsets: Growth = {
   name: 'share offsets in small steps',
   kinds: ['groups'],

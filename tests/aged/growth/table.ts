@@ -45,7 +45,7 @@ export const keeping: Readonly<Record<string, Shapes>> = {
   ShareGroupHeartbeat: groups.members('share'),
   'ShareFetch ShareAcknowledge': {
     items: [sessions.jobQueues, sessions.workers],
-    larger: [sessions.unfinishedJobs],
+    larger: [sessions.unfinishedJobs, sessions.waitingJobs],
     steps: [sessions.shareSessions],
   },
   AlterShareGroupOffsets: { items: covered, larger: fixed, steps: [sessions.shareOffsets] },

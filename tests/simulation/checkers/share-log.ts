@@ -62,12 +62,17 @@ export function watchShareLog(truth: Truth, onState: (place: Place, state: Store
   });
 }
 
+function offsetsIn({ unfinished, ...span }: StoredRange): number[] {
+  const bits = unfinished && BigInt(`0x${Buffer.from(unfinished).reverse().toString('hex')}`);
+  return offsetsOf(span).filter((_, i) => bits === null || (bits >> BigInt(i + (span.firstOffset % 8))) & 1n);
+}
+
 function completed(known: Known): StoredShare | undefined {
   const { head, slots, last, isDeleted } = known;
   known.isDeleted = head === null;
   if (head === null) return undefined;
   const ranges = [...slots.values()].flat();
-  const entries = ranges.flatMap((range) => offsetsOf(range).map((at) => [at, range.deliveryCount] as const));
+  const entries = ranges.flatMap((range) => offsetsIn(range).map((at) => [at, range.deliveryCount] as const));
   const jobs = [...known.pages.values()].flatMap((page) => (page.stateEpoch === head.stateEpoch ? page.jobs : []));
   const dead = jobs.filter(({ state }) => state === 'dead').map(({ offset }) => offset);
   for (const { offset, state } of jobs) if (state === 'requeued') entries.push([offset, 0]);

@@ -46,7 +46,7 @@ interface Facts {
 export type Ending = 'accepted' | 'rejected' | 'exhausted' | 'skipped';
 
 /**
- * Checks Q1 to Q5 and Q8 for one share partition. The wire shows only an interval for each acquisition, so a check
+ * Checks Q1 to Q5, Q8 and Q9 for one share partition. The wire shows only an interval for each acquisition, so a check
  * fails only if no time within that interval explains the observations.
  */
 export class SharePartitionChecker {
@@ -107,6 +107,20 @@ export class SharePartitionChecker {
     }
     if (!isExhausted) this.#checkDue(delivery);
     if (!isExhausted) this.#checkPostponement(delivery);
+    if (!isExhausted) this.#checkTurn(offset);
+  }
+
+  #checkTurn(offset: number): void {
+    const { keyConcurrency } = this.#parameters;
+    const key = this.records.byOffset.get(offset)?.key;
+    if (!keyConcurrency || !key || this.requestedRetries.has(offset)) return;
+    const others = [...this.records.byOffset].flatMap(([at, other]) => (other.key === key ? at : []));
+    const earlier = others.filter((at) => at < offset && !isFinished(this.stored, at));
+    const open = earlier.filter((at) => !this.requestedRetries.has(at) && !this.#maySkip(at));
+    this.#require(open.length < keyConcurrency, 'Q9', offset, `is delivered while ${open} of its key are unfinished`);
+    const hasRun = (at: number): boolean => this.#of(at).deliveries.some((one) => one.session.openedMs > this.#resetMs);
+    const later = others.filter((at) => at > offset && keyConcurrency === 1 && hasRun(at));
+    this.#require(later.length === 0, 'Q9', offset, `is delivered after its successors ${later}`);
   }
 
   #overlap(a: Delivery, b: Delivery): boolean {

@@ -8,6 +8,7 @@ const partition = `${shares}share-partition.ts`;
 const progress = 'services/broker/src/groups/share/progress.ts';
 const runner = 'services/client/src/worker/job-runner.ts';
 const model = `${shares}core/share-state.property.test.ts`;
+const orderModel = `${shares}core/key-order.property.test.ts`;
 const races = 'tests/simulation/queues/races.test.ts';
 
 /** Wrong rules of share groups. */
@@ -203,5 +204,69 @@ export const shareMutants: readonly Mutant[] = [
     wrong: 'const isNoise = false;',
     guard: 'Q4',
     test: 'services/broker/src/replication/checked-clock.test.ts',
+  },
+  {
+    name: 'pass-a-turn-before-the-write',
+    file: `${shares}core/key-order.ts`,
+    line: 'this.#unwritten.offsets.push(offset);',
+    wrong: 'this.#passTurn(offset);',
+    guard: 'Q9',
+    test: orderModel,
+  },
+  {
+    name: 'give-a-key-one-turn-too-many',
+    file: `${shares}core/key-order.ts`,
+    line: 'if (key === undefined || key.turnsCount < this.concurrency) this.#giveTurn(offset, key);',
+    wrong: 'if (key === undefined || key.turnsCount <= this.concurrency) this.#giveTurn(offset, key);',
+    guard: 'Q9',
+    test: orderModel,
+  },
+  {
+    name: 'ignore-the-end-of-a-job-without-a-turn',
+    file: state,
+    line: 'if (this.order?.isPaused) return undefined;',
+    wrong: '',
+    guard: 'Q9',
+    test: orderModel,
+  },
+  {
+    name: 'retry-a-job-without-a-turn',
+    file: `${shares}core/unfinished-jobs.ts`,
+    line: 'if (order === undefined) this.#insert(range);',
+    wrong: 'if (range) this.#insert(range);',
+    guard: 'Q9',
+    test: orderModel,
+  },
+  {
+    name: 'store-no-waiting-jobs',
+    file: `${shares}core/changed-slots.ts`,
+    line: 'if (!waiting?.size) return slots;',
+    wrong: 'return slots;',
+    guard: 'Q9',
+    test: orderModel,
+  },
+  {
+    name: 'deliver-without-a-lease',
+    file: partition,
+    line: 'else if (nowMs < store.leasedUntilMs || state.availableCount(0) === 0) return true;',
+    wrong: 'else if (state) return true;',
+    guard: 'Q9',
+    test: races,
+  },
+  {
+    name: 'deliver-during-the-former-lease',
+    file: `${shares}state-store.ts`,
+    line: 'const takeoverMs = leaseMs + 300;',
+    wrong: 'const takeoverMs = 0;',
+    guard: 'Q9',
+    test: races,
+  },
+  {
+    name: 'forget-the-request-for-order',
+    file: state,
+    line: 'this.#isOrdered = head.isOrdered ?? false;',
+    wrong: 'this.#isOrdered = false;',
+    guard: 'Q9',
+    test: 'tests/simulation/sdk/worker-order.test.ts',
   },
 ];

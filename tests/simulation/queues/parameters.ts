@@ -21,6 +21,8 @@ export interface QueueParameters {
   readonly poisonShare: number;
   /** Whether some jobs freeze their process until its locks have expired. */
   readonly hasStalls: boolean;
+  /** With a limit, most records have one of a few keys. */
+  readonly keyConcurrency?: number;
 }
 
 export function drawQueue(random: SeededRandom): QueueParameters {

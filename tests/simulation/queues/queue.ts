@@ -58,12 +58,13 @@ export class Queue {
   };
 
   async start(): Promise<void> {
-    const { brokerWritesLetters, isReadCommitted, backoffMs, lettersLateMs } = this.#parameters;
+    const { brokerWritesLetters, isReadCommitted, backoffMs, lettersLateMs, keyConcurrency } = this.#parameters;
     const set = {
       'share.auto.offset.reset': 'earliest',
       'share.isolation.level': isReadCommitted ? 'read_committed' : 'read_uncommitted',
       'share.retry.backoff.ms': `${backoffMs}`,
       'errors.deadletterqueue.copy.record.enable': 'true',
+      ...(keyConcurrency && { 'share.key.concurrency': `${keyConcurrency}` }),
       ...(brokerWritesLetters && { 'errors.deadletterqueue.topic.name': lettersTopic }),
     };
     const changes = [{ resource: { type: 'group', name: queueGroup }, set }] as const;

@@ -1,7 +1,12 @@
 // Orders of events that the random runs with a share group rarely produce.
 import { Client } from '@naru/client';
 import { expect, test } from 'vitest';
-import { leaderId, startGroup, streamMember } from '../../../services/broker/src/shares/testing/share-world.ts';
+import {
+  configure,
+  leaderId,
+  startGroup,
+  streamMember,
+} from '../../../services/broker/src/shares/testing/share-world.ts';
 import { batch, cluster, idOf, produce, topic } from '../kafka-wire/wire-world.ts';
 import { ackTypes } from './share-wire.ts';
 
@@ -149,4 +154,17 @@ test('the leader does not spin while a write is deferred and a waiting member re
   const before = cluster.sim.eventCount;
   for (const offset of [1, 2]) expect(await member.acknowledge(offset, offset, accept)).toBe('NONE');
   expect(cluster.sim.eventCount - before).toBeLessThan(500);
+});
+
+test('Q9: a replaced leader delivers nothing once its successor has begun', async () => {
+  await startApart();
+  await configure({ 'share.key.concurrency': '1' });
+  const stale = await streamMember('a');
+  expect(await stale.take(1)).toBe('0');
+  cluster.sim.network.cut('b1', 'c1');
+  await move(topic, [2]);
+  // The coordinator has not heard of the successor yet, so this renews the lease.
+  expect(await stale.acknowledge(0, 0, accept)).toBe('NONE');
+  expect(await (await streamMember('b')).take(1, { maxWaitMs: 1_000 })).toBe('1');
+  expect(await stale.take(1)).toBe('NOT_LEADER_OR_FOLLOWER');
 });

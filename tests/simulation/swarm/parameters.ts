@@ -232,7 +232,7 @@ function withLayout(cluster: Parameters): Parameters {
 /** Adds a share group. The run is half as long and its other workloads are light, so that it costs less. */
 function withQueue(cluster: Parameters): Parameters {
   const random = new SeededRandom(`queue ${cluster.seed}`);
-  const queue = drawQueue(random);
+  const queue = { ...drawQueue(random), keyConcurrency: [0, 0, 0, 1, 0, 0, 1, 2][cluster.seed % 8] as number };
   const faultsMs = cluster.faultsMs >> 1;
   const kept = cluster.faults.filter(({ atMs }) => atMs < faultsMs).map((fault, id) => ({ ...fault, id }));
   const transactions = drawTransactions(random);

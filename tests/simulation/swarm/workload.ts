@@ -147,7 +147,8 @@ export class Workload {
         const send = this.#history.begin(id, to.topic, to.partition, random.nextInt(recordBytesMax + 1), sim.nowMs);
         open++;
         this.#open++;
-        producer.send({ ...to, value: Buffer.from(send.payload) }, (error, metadata) => {
+        const key = this.#world.parameters.queue?.keyConcurrency && random.chance(0.9) ? `${random.nextInt(12)}` : null;
+        producer.send({ ...to, key, value: Buffer.from(send.payload) }, (error, metadata) => {
           open--;
           this.#open--;
           try {

@@ -6,7 +6,7 @@ import { finish, Inputs } from '../model/inputs.ts';
 import type { Program } from '../program.ts';
 import { groupId } from '../stage.ts';
 import { deadLetterFunction, deserializers, Handler } from './handlers.ts';
-import { shutDown, startClient } from './lifecycle.ts';
+import { clientOptions, shutDown, startClient } from './lifecycle.ts';
 
 /** After its time limit, a worker waits a second for the leaders, and as long for the coordinator. */
 const closeGraceMs = 2_000;
@@ -24,14 +24,17 @@ export async function workerProgram(program: Program): Promise<void> {
     'earliest',
   );
 
-  const client = startClient(program);
+  const settings = clientOptions(program);
+  const client = startClient(program, settings);
   const handler = new Handler(program, client, [new sdk.UnrecoverableError('invalid'), new sdk.PostponeError(50)]);
-  const options = workerOptions(program, inputs);
+  // The SDKs of earlier releases have no `orderBy`.
+  const options = workerOptions(program, inputs, settings.protocol === 'naru' && sdk.serdes === serdes);
   const { deadLetter, signal } = options;
   inputs.passesFailures = typeof deadLetter !== 'function';
   signal?.addEventListener('abort', () => (program.isClosing = true));
   const started = client.worker(options, (record, { signal }) => {
     const input = inputs.receive('a handler', record);
+    if (options.orderBy && input.key !== null && !input.isDone) inputs.checkOrder(input, 'key');
     signal.addEventListener('abort', () => (input.hasFailed ||= signal.reason.name === 'JobTimeoutError'));
     return handler.handle(record, [input], signal);
   });
@@ -53,7 +56,7 @@ export async function workerProgram(program: Program): Promise<void> {
   program.check(await program.until(isFinished), 'an unfinished job is delivered again', inputs.open());
 }
 
-function workerOptions(program: Program, inputs: Inputs): WorkerOptions<unknown, unknown> {
+function workerOptions(program: Program, inputs: Inputs, mayOrder: boolean): WorkerOptions<unknown, unknown> {
   const rare = program.some(
     {
       pauseOnOutage: { failedJobs: 2, probeIntervalMs: 100 },
@@ -73,6 +76,7 @@ function workerOptions(program: Program, inputs: Inputs): WorkerOptions<unknown,
     onSettled: listener(program, 'onSettled', { isAwaited: true }),
     ...deserializers(program, inputs, (input) => (input.hasFailed = true), rare.jobTimeoutMs),
     ...rare,
+    ...(mayOrder && inputs.all.length === 12 && { orderBy: 'key' as const }),
   };
 }
 
