@@ -31,6 +31,7 @@ import { benchKafkaClients } from './workloads/kafka-clients.ts';
 import { benchLoad, comparisons, type LoadOptions } from './workloads/load.ts';
 import { benchMetrics } from './workloads/metrics.ts';
 import { benchNodeClients } from './workloads/node-clients.ts';
+import { benchOrderedJobs } from './workloads/ordered-jobs.ts';
 import { benchManyPartitions } from './workloads/partitions.ts';
 import { benchQuotas } from './workloads/quotas.ts';
 import { benchRebalance } from './workloads/rebalance.ts';
@@ -141,6 +142,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   'share-consumers': () => benchShareConsumers(loadOptions),
   bullmq: () => benchBesideBullMq(loadOptions),
   schedules: () => benchSchedules(loadOptions),
+  'ordered-jobs': () => benchOrderedJobs(loadOptions),
   workers: () => benchWorkers(loadOptions),
   'dead-jobs': () => benchDeadJobs(loadOptions),
   'backlog-memory': () => benchBacklogMemory(loadOptions),

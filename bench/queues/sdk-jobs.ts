@@ -6,13 +6,28 @@ import { Meter, type Reading } from './meter.ts';
 /** 100 bytes as JSON. */
 export const payload = { text: 'x'.repeat(89) };
 
+export type KeyOf = (index: number) => string;
+
 /** Writes jobs in batches of 16 KiB, which is the default of Java's producer. */
-export async function addJobs(client: Client, topic: string, count: number, partitions = 1): Promise<void> {
+export async function addJobs(
+  client: Client,
+  topic: string,
+  count: number,
+  partitions = 1,
+  keyOf?: KeyOf,
+): Promise<void> {
   await using producer = client.producer({ batchSize: 16_384 });
   const value = Buffer.from(JSON.stringify(payload));
   for (let left = count; left > 0; left -= 30_000) {
     const length = Math.min(left, 30_000);
-    await producer.sendMany(Array.from({ length }, (_, i) => ({ topic, partition: i % partitions, value })));
+    await producer.sendMany(
+      Array.from({ length }, (_, i) => ({
+        topic,
+        partition: i % partitions,
+        key: keyOf?.(count - left + i) ?? null,
+        value,
+      })),
+    );
   }
 }
 
@@ -25,6 +40,7 @@ export interface Work {
   /** The SDK of another checkout. */
   readonly sdk?: { readonly Client: typeof Client; readonly serdes: typeof serdes };
   readonly concurrency: number;
+  readonly orderBy?: 'key';
   readonly backoffMs?: number;
   readonly handle?: (offset: bigint, context: { attempt: number; signal: AbortSignal }) => unknown;
 }
@@ -32,7 +48,7 @@ export interface Work {
 /** Runs the workers of a new group in this process. */
 export async function work(
   { bootstrapServers, pids }: Pick<System, 'bootstrapServers' | 'pids'>,
-  { topic, jobs, workers: length = 1, concurrency, backoffMs = 0, handle, sdk = { Client, serdes } }: Work,
+  { topic, jobs, workers: length = 1, concurrency, orderBy, backoffMs = 0, handle, sdk = { Client, serdes } }: Work,
 ): Promise<Reading> {
   const meter = new Meter(pids);
   const { promise, resolve, reject } = Promise.withResolvers<Reading>();
@@ -45,6 +61,7 @@ export async function work(
     groupId: randomUUID(),
     topics: [topic],
     concurrency,
+    ...(orderBy && { orderBy }),
     retry: { backoffMs },
     value: sdk.serdes.json(),
     onSettled,

@@ -7,7 +7,7 @@ import { Server } from '../../tests/harness/server.ts';
 import { createTopic } from '../../tests/harness/topics.ts';
 import { startBullMq } from '../queues/bullmq.ts';
 import { mediansOf, type Reading } from '../queues/meter.ts';
-import { addJobs, type Work, work } from '../queues/sdk-jobs.ts';
+import { addJobs, type KeyOf, type Work, work } from '../queues/sdk-jobs.ts';
 import { atLeast, atMost, type Figure, formatNumber } from '../report.ts';
 import { type System, startNaru } from '../systems.ts';
 import { memoryTolerance, peakMebibytesOf } from '../usage.ts';
@@ -17,6 +17,7 @@ type Target = Pick<System, 'bootstrapServers' | 'pids'>;
 
 const topic = 'jobs';
 const concurrency = 100;
+const ordered = { orderBy: 'key' } as const;
 const heldMs = 20_000;
 const variables = { KAFKA_LISTENERS: 'PLAINTEXT://127.0.0.1:0' };
 
@@ -24,14 +25,20 @@ async function targetOf(server: Server): Promise<Target> {
   return { bootstrapServers: await server.ready(), pids: [server.program.child.pid as number] };
 }
 
-async function createQueue({ bootstrapServers }: Target, jobs: number, replicationFactor: number): Promise<void> {
+export async function createQueue(
+  { bootstrapServers }: Target,
+  jobs: number,
+  replicationFactor: number,
+  name = topic,
+  keyOf?: KeyOf,
+): Promise<void> {
   await using client = new Client({ bootstrapServers, logger: false });
-  await createTopic(client, { name: topic, partitions: 1, replicationFactor });
-  await addJobs(client, topic, jobs);
+  await createTopic(client, { name, partitions: 1, replicationFactor });
+  await addJobs(client, name, jobs, 1, keyOf);
 }
 
 /** Empty jobs on one node. Both systems confirm a job after a sync. */
-export async function benchBesideBullMq({ scale, runs }: LoadOptions): Promise<Figure[]> {
+export async function benchBesideBullMq({ scale, runs }: LoadOptions, keyOf?: KeyOf): Promise<Figure[]> {
   const started = await ifAvailable(startBullMq);
   if (started instanceof Unavailable) {
     console.error(`Skipped BullMQ: ${started.message}`);
@@ -40,14 +47,14 @@ export async function benchBesideBullMq({ scale, runs }: LoadOptions): Promise<F
   await using bullMq = started;
   await using server = new Server(variables);
   const [target, jobs] = [await targetOf(server), Math.ceil(20_000 * scale)];
-  await createQueue(target, jobs, 1);
+  await createQueue(target, jobs, 1, topic, keyOf);
   const measurements = {
-    own: () => work(target, { topic, jobs, concurrency }),
+    own: () => work(target, { topic, jobs, concurrency, ...(keyOf && ordered) }),
     other: () => bullMq.work(jobs, concurrency),
   };
   await mediansOf(1, measurements);
   const { own, other } = await mediansOf(runs, measurements);
-  return compared(own, other, 'BullMQ', { aim: atLeast(2, 'limit'), note: bullMq.versions });
+  return compared(own, other, 'BullMQ', { aim: atLeast(keyOf ? 3 : 2, 'limit'), note: bullMq.versions });
 }
 
 function compared(own: Reading, other: Reading, otherName: string, ofRate: Pick<Figure, 'aim' | 'note'>): Figure[] {
@@ -115,16 +122,16 @@ export async function benchWorkers(options: LoadOptions): Promise<Figure[]> {
 }
 
 /** The same work at the start of two backlogs. */
-export async function benchBacklogMemory({ scale }: LoadOptions): Promise<Figure[]> {
+export async function benchBacklogMemory({ scale }: LoadOptions, keyOf?: KeyOf): Promise<Figure[]> {
   const figures: Figure[] = [];
   const jobs = Math.ceil(500_000 * scale);
   for (const backlog of [2 * jobs, 20 * jobs]) {
     await using server = new Server(variables);
-    await createQueue(await targetOf(server), backlog, 1);
+    await createQueue(await targetOf(server), backlog, 1, topic, keyOf);
     // The memory that the writes have needed must not count.
     await server.program.stop();
     const pid = server.start().child.pid as number;
-    await work(await targetOf(server), { topic, jobs, concurrency: 1_000 });
+    await work(await targetOf(server), { topic, jobs, concurrency: 1_000, ...(keyOf && ordered) });
     const name = `Backlog of ${formatNumber(backlog)} jobs: peak memory of the server`;
     const limit = figures[0] && { name: 'a tenth of the jobs', value: figures[0].value };
     const value = peakMebibytesOf(pid);

@@ -34,6 +34,14 @@ test('the programs print what the page shows, and its commands succeed', patienc
   expect(output).toMatchObject({ status: 0, stdout: expect.stringMatching(/mailers +emails +0/) });
 });
 
+test('the page on ordered jobs prints its lines in order, and its command succeeds', patience, async () => {
+  const page = read('docs/clients/ordered-jobs.md').replaceAll('localhost:9092', bootstrapServers);
+  const [code = '', text = '', command = ''] = codeBlocks(page).map((block) => block.code);
+  await using program = new Program(process.execPath, ['--input-type=module', '-e', code], { cwd: root });
+  await expect.poll(() => program.stdout.trim(), patience).toBe(text.trim());
+  expect(await run('bash', ['-c', command], { cwd: root, timeoutMs: patience.timeout })).toMatchObject({ status: 0 });
+});
+
 test('the example completes, retries and rejects its numbers', patience, async () => {
   await using client = new Client({ bootstrapServers });
   await createQueue({ client, pause }, 'numbers', ['1', '3', '7']);
