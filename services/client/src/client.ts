@@ -12,7 +12,7 @@ import {
   type CommonConfigInput,
   type ConsumerConfig,
   type ConsumerConfigInput,
-  hasBatchSize,
+  givenBatchSettings,
   merged,
   type ProducerConfigInput,
   parseAdminConfig,
@@ -138,7 +138,7 @@ export class Client {
     const cluster = this.#cluster(config);
     const keySerializer = having('serialize', key) ?? serdeOf<K>('key.serializer', config['key.serializer']);
     const valueSerializer = having('serialize', value) ?? serdeOf<V>('value.serializer', config['value.serializer']);
-    const parts = { keySerializer, valueSerializer, partitioner, hasBatchSize: hasBatchSize(this.#settings, settings) };
+    const parts = { keySerializer, valueSerializer, partitioner, ...givenBatchSettings(this.#settings, settings) };
     const producer = new Producer<K, V>(cluster, config, parts);
     return this.#opened(producer, cluster);
   }

@@ -133,7 +133,7 @@ const producerSettings = {
     type: 'long',
     default: 5,
     min: 0,
-    doc: 'How long a batch that is not full waits for more records; default with a transactional.id: 0',
+    doc: 'How long a batch that is not full waits for more records; if it is not set, a batch does not wait while waiting gathers nothing; default with a transactional.id: 0',
   },
   'buffer.memory': {
     type: 'long',
@@ -406,9 +406,16 @@ export function parseProducerConfig(client: CommonConfigInput, input: ProducerCo
   return { ...config, 'linger.ms': lingerMs, 'enable.idempotence': isIdempotent };
 }
 
-/** Whether the application or its client has chosen a `batch.size`. */
-export function hasBatchSize(client: CommonConfigInput, input: ProducerConfigInput): boolean {
-  return producer.isGiven('batch.size', merged(client, input));
+/** Without these settings, the producer adapts its batches to the load. */
+export function givenBatchSettings(
+  client: CommonConfigInput,
+  input: ProducerConfigInput,
+): { hasBatchSize: boolean; hasLingerMs: boolean } {
+  const settings = merged(client, input);
+  return {
+    hasBatchSize: producer.isGiven('batch.size', settings),
+    hasLingerMs: producer.isGiven('linger.ms', settings),
+  };
 }
 
 /**

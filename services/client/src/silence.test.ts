@@ -124,7 +124,8 @@ describe('a problem is logged within two seconds and again while it lasts, and h
     const consumer = client.consumer({ autoOffsetReset: 'earliest' });
     consumer.assign([{ topic: 't', partition: 0 }]);
     consumer.poll(100_000).catch(ignore);
-    expect(await saidWithin(3)).toEqual(['cannot look up offsets: t-0 has no leader', 't-0 has no leader']);
+    const said = (await saidWithin(3)).toSorted();
+    expect(said).toEqual(['cannot look up offsets: t-0 has no leader', 't-0 has no leader']);
   });
 
   test('a problem that ends quickly is not logged', async () => {

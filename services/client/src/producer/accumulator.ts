@@ -1,9 +1,10 @@
 import type { Compression, HeaderEntry } from '@naru/record';
-import { assert } from '@naru/runtime';
+import { assert, type Runtime } from '@naru/runtime';
 import type { InContext } from '../async-context.ts';
 import type { KafkaError } from '../errors.ts';
 import { partitionKey } from '../topic-partition.ts';
 import { Flights } from './flights.ts';
+import { Linger } from './linger.ts';
 import { PartitionSequence } from './partition-sequence.ts';
 import { ProducerBatch } from './producer-batch.ts';
 import type { Notify, SendCallback } from './send-callback.ts';
@@ -32,6 +33,8 @@ export interface AccumulatorSettings {
   /** The size up to which a full batch grows until it is sent; 0 if batches do not grow. */
   readonly grownBytesMax: () => number;
   readonly lingerMs: number;
+  /** The wait of `lingerMs` may end early. */
+  readonly isLingerAdaptive: boolean;
   readonly bufferBytes: number;
   readonly deliveryTimeoutMs: number;
   readonly compression: Compression;
@@ -92,7 +95,8 @@ export class PartitionQueue {
 export class Accumulator {
   readonly #settings: AccumulatorSettings;
   readonly #events: AccumulatorEvents;
-  readonly #nowMs: () => number;
+  readonly #clock: Runtime['clock'];
+  readonly linger: Linger | undefined;
   readonly #queues = new Map<string, PartitionQueue>();
   /** Queues that contain batches. */
   readonly active = new Set<PartitionQueue>();
@@ -104,12 +108,19 @@ export class Accumulator {
   isStarved = false;
   #freeBytes: number;
   #lastSequence = 0;
+  /** The batches up to this number no longer wait for more records. */
+  #releasedSequence = 0;
 
-  constructor(settings: AccumulatorSettings, events: AccumulatorEvents, nowMs: () => number) {
+  constructor(settings: AccumulatorSettings, events: AccumulatorEvents, time: Pick<Runtime, 'clock' | 'timers'>) {
     this.#settings = settings;
     this.#events = events;
-    this.#nowMs = nowMs;
+    this.#clock = time.clock;
     this.#freeBytes = settings.bufferBytes;
+    const release = (): void => {
+      this.#releasedSequence = this.#lastSequence;
+      events.onReady();
+    };
+    this.linger = settings.isLingerAdaptive ? new Linger(time, settings.lingerMs, release) : undefined;
   }
 
   get freeBytes(): number {
@@ -155,6 +166,7 @@ export class Accumulator {
       batch = next;
     } else if (!this.#reserve(batch, record.bytesMax)) return false;
     batch.append(record.key, record.value, record.timestampMs, record.headers, record.callback);
+    this.linger?.recordAdded();
     return true;
   }
 
@@ -199,7 +211,7 @@ export class Accumulator {
       return undefined;
     }
     this.#freeBytes -= reservedBytes;
-    const nowMs = this.#nowMs();
+    const nowMs = this.#clock.monotonicMs();
     const batch = new ProducerBatch({
       sequence: ++this.#lastSequence,
       topic: queue.topic,
@@ -232,7 +244,7 @@ export class Accumulator {
     const head = queue.batches[0] as ProducerBatch;
     if (queue.retryAtMs > 0) return queue.retryAtMs;
     if (this.#mustHurry || queue.batches.length > 1 || head.isClosed || head.hasGrown) return 0;
-    if (head.sizeBytes >= this.#settings.batchBytes) return 0;
+    if (head.sizeBytes >= this.#settings.batchBytes || head.settings.sequence <= this.#releasedSequence) return 0;
     return head.settings.createdMs + this.#settings.lingerMs;
   }
 
@@ -299,6 +311,7 @@ export class Accumulator {
   release(batch: ProducerBatch): void {
     assert(!batch.isReleased, 'a batch is released once');
     batch.isReleased = true;
+    this.linger?.recordsSettled(batch.recordsCount);
     this.#freeBytes += batch.reservedBytes;
     assert(this.#freeBytes <= this.#settings.bufferBytes, 'more memory was released than reserved');
     this.#events.onReleased();

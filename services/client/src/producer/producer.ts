@@ -32,6 +32,8 @@ export interface ProducerParts<K, V> {
   readonly partitioner: PartitionFunction | undefined;
   /** `batch.size` is set, so batches do not grow beyond it. */
   readonly hasBatchSize?: boolean;
+  /** `linger.ms` is set, so batches wait even if no further record is expected. */
+  readonly hasLingerMs?: boolean;
 }
 
 /** Larger batches gain little, and compressing one would block the event loop for long. */
@@ -42,8 +44,8 @@ const grownBatchBytesMax = 256 * 1024;
  * of the calls, even if some of them are retried.
  *
  * `send` serializes a record, chooses its partition and copies the record into the open batch of that partition
- * (`Accumulator`). When the batch is full or `linger.ms` has elapsed, the `Sender` adds the batch to a request to the
- * leader. The response settles all records of the batch.
+ * (`Accumulator`). When the batch is full or has finished waiting for more records, the `Sender` adds the batch to a
+ * request to the leader. The response settles all records of the batch.
  */
 export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   readonly #cluster: Cluster;
@@ -75,6 +77,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
         // A gRPC request contains all ready batches of a partition, so it grows without larger batches.
         grownBytesMax: () => (cluster.connections.protocol === 'kafka' ? grownBytesMax : 0),
         lingerMs: config['linger.ms'],
+        isLingerAdaptive: !parts.hasLingerMs && config['linger.ms'] > 0,
         bufferBytes: config['buffer.memory'],
         deliveryTimeoutMs: config['delivery.timeout.ms'],
         compression: config['compression.type'],
@@ -90,7 +93,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
         onReadyAt: (atMs) => this.#sender.wakeAt(atMs),
         onReleased: () => this.#queues.admitWaiting(),
       },
-      nowMs,
+      cluster.runtime,
     );
     if (config['transactional.id'] !== '') {
       this.#transactions = new Transactions(cluster, config, {

@@ -152,6 +152,7 @@ export class Sender {
       else pushTo(readyByLeader, leaderId, queue);
       if (readyAtMs > 0) lingeredLeaders.add(leaderId);
     }
+    if (lingeredLeaders.size > 0) this.#accumulator.linger?.waitEnded(nowMs);
     // When one batch has lingered, the younger batches for its broker share the request, because each would need its
     // own request a moment later. A full batch does not take them along, so that they can fill up as well.
     for (const queue of lingeredLeaders.size > 0 ? lingering : []) {
