@@ -5,6 +5,9 @@ const excessMsMin = 25;
 /** Above this share of a core, the work of a process explains its delays, and would move with its roles. */
 export const busyShareMin = 0.25;
 
+/** A process is not starved while it can have the share of a core that its peers have, divided by this factor. */
+export const toleratedShareFactor = 1.5;
+
 /** Slow periods in a row that make a node slow, and normal periods in a row after which it is recovering. */
 const periodsToDecide = 6;
 /** Three normal periods cancel a slow one, so a node that is slow for over a quarter of the time is found too. */

@@ -1,4 +1,4 @@
-import { busyShareMin, type Processor, type Runtime } from '@naru/runtime';
+import { busyShareMin, type Processor, type Runtime, toleratedShareFactor } from '@naru/runtime';
 import { controlGroups, readSystemFile } from './memory-limit.ts';
 
 const sampleMs = 5;
@@ -7,8 +7,6 @@ const jitterMs = 2;
 /** A few shorter pauses in a row are still no match for the retransmission of a packet. */
 const longPauseMs = 50;
 const watchedMs = 10_000;
-/** Work explains a pause that takes up to this many times as long as it would on another host. */
-const toleratedFactor = 1.5;
 /** Its roles are better off only on a host that would give them this much more than they use here. */
 const headroomFactor = 1.25;
 /** Shares are averages over about this time. */
@@ -68,7 +66,7 @@ export class ProcessorMeter implements Processor {
     const [ranNs, waitedNs] = [runNs - first.runNs, waitNs - first.waitNs];
     if (ranNs > 0) this.availableShare = Math.min(this.#limit.cores, ranNs / (ranNs + waitedNs));
     const peersShare = peerShares.length === 0 ? 0 : Math.min(...peerShares);
-    this.#fairShare = peersShare / toleratedFactor || busyShareMin;
+    this.#fairShare = peersShare / toleratedShareFactor || busyShareMin;
     this.#isThrottled = (this.availableShare ?? 1) < this.#fairShare && headroomFactor * this.usedShare < peersShare;
   }
 

@@ -155,6 +155,14 @@ export const handoverMutants: readonly Mutant[] = [
     test: monitorTest,
   },
   {
+    name: 'return-the-leaders-to-a-limited-broker',
+    file: `${broker}replication/slow-hosts/suspect.ts`,
+    line: 'this.slowness.observe(isSlow || isKept, nowMs);',
+    wrong: 'this.slowness.observe(isSlow, nowMs);',
+    guard: 'row 111',
+    test: monitorTest,
+  },
+  {
     name: 'blame-one-of-several-lossy-links',
     file: `${broker}replication/slow-hosts/judgements.ts`,
     line: 'return peers.filter(({ lostAtMs }) => nowMs - lostAtMs < lossyMs).length === 1;',

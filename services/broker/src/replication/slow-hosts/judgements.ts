@@ -1,5 +1,5 @@
 import type { replication } from '@naru/rpc';
-import { isMuchSlower } from '@naru/runtime';
+import { isMuchSlower, toleratedShareFactor } from '@naru/runtime';
 import { type DiskMonitor, tickMs } from '../../log/directories/disk-monitor.ts';
 import type { ProbedPeer } from './probed-peer.ts';
 import type { Judgement } from './suspect.ts';
@@ -70,13 +70,16 @@ export function judgeDisk(
 /** Compares the responses of a neighbour in the last period with those of the other neighbours. */
 export function judgeResponses(peer: ProbedPeer, others: readonly ProbedPeer[], observer: Observer): Judgement {
   const { ownDelayMs, nowMs } = observer;
-  const { silenceMsMax = Infinity, isBusy, workMs } = peer.response ?? {};
+  const { silenceMsMax = Infinity, isBusy, workMs, availableShare = Infinity } = peer.response ?? {};
   const times = others.flatMap(({ finding, meter }) => (finding?.stage === 'silent' ? [] : (meter.recentMs ?? [])));
   const peersMs = upperMedian(times) ?? peer.finding?.peersMs;
   // If all links lose packets, each has quiet seconds, and also stalls that are many times as long as its average.
   const usualMs = upperMedian(others.flatMap(({ finding, averageMs }) => (finding ? [] : averageMs))) ?? 0;
   const isSilent = Math.min(peer.meter.stalledMs, peer.witnessedMs) >= Math.max(silenceMsMax, silenceFactor * usualMs);
+  const shares = others.flatMap(({ response }) => response?.availableShare ?? []);
+  const isLimited = shares.length > 0 && toleratedShareFactor * availableShare < Math.min(...shares);
   return {
+    limitedLoad: isLimited ? observer.bytesPerSecond : undefined,
     normalMs: peersMs === undefined ? undefined : Math.max(peersMs, usualMs, ownDelayMs),
     excusedMs: isBusy && workMs === undefined ? Infinity : peer.workMs,
     isCertain: nowMs - peer.lostAtMs < tickMs && hasOneLossyLink([peer, ...others], nowMs),

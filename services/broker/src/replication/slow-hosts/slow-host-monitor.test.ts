@@ -44,6 +44,39 @@ test('a broker at its CPU limit is slow only if the others have a higher limit',
   expect(await slowAfter(6_000)).toEqual(['0 responses slow']);
 });
 
+/** The first broker is slow only while it leads, which it does once or twice. */
+async function slowAsLeader(limitCores: number, times: number) {
+  const cluster = await monitors(3, { limitCores });
+  for (let i = 0; i < times; i++) {
+    expect(await cluster.slowAfter(10_000)).toEqual([]);
+    cluster.first.responseMs = 80;
+    expect(await cluster.slowAfter(2_500)).toEqual(['0 responses slow']);
+    cluster.first.responseMs = 1;
+  }
+  return cluster;
+}
+
+test.each([
+  ['with a low CPU limit returns after its first fault', 0.25, 1],
+  ['without a CPU limit returns after its second fault', 2, 2],
+])('a broker %s', async (_, limitCores, times) => {
+  const { slowAfter } = await slowAsLeader(limitCores, times);
+  expect(await slowAfter(15_000)).toEqual([]);
+});
+
+type Cluster = Awaited<ReturnType<typeof monitors>>;
+
+test.each<[string, (cluster: Cluster) => unknown]>([
+  ['its limit is raised', ({ first }) => Object.assign(first, { limitCores: 2 })],
+  ['the load falls', ({ hosts }) => hosts.map((host) => Object.assign(host, { bytesPerMs: 4 }))],
+  ['an hour has passed', ({ hosts }) => hosts.map((host) => Object.assign(host, { addedClockMs: 3_600_000 }))],
+])('a broker that its CPU limit has made slow twice stays aside until %s', async (_, change) => {
+  const cluster = await slowAsLeader(0.25, 2);
+  expect(await cluster.slowAfter(20_000)).toEqual(['0 responses slow']);
+  change(cluster);
+  expect(await cluster.slowAfter(15_000)).toEqual([]);
+});
+
 test.each([1, 2, 3, 4, 5, 6])(
   'a busy broker that loses 3 of 100 packets is found and stays so: seed %i',
   async (seed) => {
