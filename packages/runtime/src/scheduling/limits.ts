@@ -10,10 +10,6 @@ export class Slots {
     this.#free = count;
   }
 
-  get waitingCount(): number {
-    return this.#waiting.length;
-  }
-
   async run<Result>(work: () => Promise<Result>): Promise<Result> {
     if (this.#free > 0) this.#free--;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));

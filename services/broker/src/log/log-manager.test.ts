@@ -341,20 +341,3 @@ test('a log does not adopt the directory of a topic whose name differs only in c
   await world.complete(world.manager.delete(permit, topicId, 0));
   expect((await world.log('Orders', otherId)).topicId).toBe(otherId);
 });
-
-test('a log knows how many logs of its data directory wait for their syncs to start', async () => {
-  const world = new LogWorld('queued syncs');
-  const manager = await world.start();
-  const create = (partition: number) =>
-    manager.getOrCreate({ topic: 'topic', topicId, partition, config: world.config });
-  const idle = await world.complete(create(0));
-  const busy = await world.complete(Promise.all(Array.from({ length: 20 }, (_, index) => create(index + 1))));
-  await world.complete(Promise.all(busy.map((log) => log.assignEpoch(0, 0))));
-  for (const log of busy) log.appendAsLeader(batch(1), 0, 0);
-  const flushes = Promise.all(busy.map((log) => log.flush()));
-  await world.simulation.runFor(0);
-  const runningCount = 8;
-  expect(idle.queuedSyncsCount).toBe(busy.length - runningCount);
-  await world.complete(flushes);
-  expect(idle.queuedSyncsCount).toBe(0);
-});

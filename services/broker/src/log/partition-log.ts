@@ -283,12 +283,6 @@ export class PartitionLog {
     return this.#bounds.syncedOffset === this.#bounds.logEndOffset;
   }
 
-  /** The number of logs of the data directory that wait for a sync. It is 0 after a commit by the journal. */
-  get queuedSyncsCount(): number {
-    if (this.#bounds.syncedOffset < this.flushedOffset) return 0;
-    return this.#options.dataDirectoryOf?.(this)?.syncs.waitingCount ?? 0;
-  }
-
   /** Whether the log is synced and no segment file is open. The next use opens the file by name. */
   get isIdle(): boolean {
     return this.isSynced && !this.#segments.hasOpenFile;

@@ -1,7 +1,7 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { silentLogger } from '@naru/observability';
 import { createRpc, type RpcStream, type replication, replicationMethods, stream } from '@naru/rpc';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { assignOffsets } from '../log/log-validator.ts';
 import { batch, topicId } from '../log/testing/log-world.ts';
 import type { Partition } from './partition.ts';
@@ -117,20 +117,6 @@ describe('a follower sends the changes to its leader', () => {
     await follower.respond({ partition: 1, fetchOffset: 2, highWatermark: 2 });
     expect(follower.partitions[1]?.highWatermark).toBe(2);
     expect(follower.takeRequests()).toEqual(['fetch']);
-  });
-
-  test.each([
-    [63, ['report 0@0/0', 'report 1@0/0']],
-    [64, ['report 0@0/0 1@0/0']],
-  ])('behind %i queued syncs that never end, progress is sent as %j', async (queued, expected) => {
-    const follower = await Follower.start(2);
-    follower.takeRequests();
-    for (const partition of follower.partitions) {
-      vi.spyOn(partition.log, 'queuedSyncsCount', 'get').mockReturnValue(queued);
-      follower.fetcher.reportProgress(partition);
-      await follower.run(8);
-    }
-    expect(follower.takeRequests()).toEqual(expected);
   });
 
   test('many partitions join the session in parts, and none waits for a long poll', async () => {

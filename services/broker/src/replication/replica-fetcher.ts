@@ -49,12 +49,6 @@ const backoffMinMs = 20;
 const syncWaitMaxMs = 100;
 /** No fetch waits for a slower sync, because records that arrive meanwhile would miss the next one. */
 const awaitedSyncMsMax = 20;
-/**
- * While this many logs wait for their syncs, a report waits up to `reportDelayMs` for further ones. A message for every
- * few syncs would cost both brokers about as much as the syncs themselves.
- */
-const queuedSyncsMin = 64;
-const reportDelayMs = 10;
 /** The leader may propose an ISR change for each partition that a request adds to its session, all in one turn. */
 const additionsPerRequestMax = 200;
 
@@ -183,18 +177,14 @@ export class ReplicaFetcher {
 
   /**
    * More of the partition was synced, or its log start offset has increased. The leader is notified once for all
-   * partitions of this turn, or of several turns while many syncs are queued.
+   * partitions of this turn.
    */
   reportProgress(partition: Partition): void {
     const assignment = this.#assignments.get(partition);
     if (assignment === undefined) return;
-    const nowMs = this.#options.clock.monotonicMs();
-    if (this.#syncStartedAtMs !== undefined) this.#syncMs = nowMs - this.#syncStartedAtMs;
+    if (this.#syncStartedAtMs !== undefined) this.#syncMs = this.#options.clock.monotonicMs() - this.#syncStartedAtMs;
     this.#syncStartedAtMs = undefined;
-    if (this.#isWaiting && partition.log.queuedSyncsCount >= queuedSyncsMin) {
-      this.#changed.add(assignment);
-      this.#retryAt(nowMs + reportDelayMs);
-    } else this.#markChanged(assignment);
+    this.#markChanged(assignment);
   }
 
   close(): void {

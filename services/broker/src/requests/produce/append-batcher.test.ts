@@ -223,33 +223,3 @@ test('a request with acks=1 reaches the file immediately, also among requests wi
   await appendBatched(newBatcher(), batching, [all, plain(1, 20_000)]);
   expect(isWritten()).toBe(true);
 });
-
-test.each([
-  { name: 'large requests for many busy partitions share their writes', writes: 1 },
-  { name: 'a request for idle partitions does not wait for others', isBusy: false, writes: 2 },
-  { name: 'a request for few partitions does not wait for others', count: 15, writes: 2 },
-  { name: 'a small request does not wait for others', valueBytes: 1_000, writes: 2 },
-  { name: 'a request with acks=1 does not wait for others', requiresAll: false, writes: 2 },
-])('$name', async ({ count = 16, valueBytes = 10_000, isBusy = true, requiresAll = true, writes }) => {
-  const world = new ReplicaWorld(1);
-  await world.start();
-  const partitions = await Array.fromAsync({ length: count }, (_, i) => world.replica(i));
-  for (const partition of partitions) {
-    await world.lead(partition, 5);
-    partition.log.updateConfig({ ...partition.log.config, 'segment.bytes': 1_000_000 });
-    if (isBusy) appendEach(partition, [plain()]);
-  }
-  const first = partitions[0]!.log;
-  const start = first.logEndOffset;
-  const append = vi.spyOn(first, 'appendAsLeader');
-  const queued = newBatcher();
-  const outcomes: AppendOutcome[][] = [[], []];
-  for (const ofRequest of outcomes) {
-    for (const partition of partitions)
-      queued.add(partition, { ...plain(1, valueBytes), requiresAll, settle: (outcome) => ofRequest.push(outcome) });
-    await null;
-  }
-  await new Promise(setImmediate);
-  expect(append).toHaveBeenCalledTimes(writes);
-  expect(outcomes).toMatchObject([0, 1].map((i) => Array(count).fill({ baseOffset: start + i })));
-});

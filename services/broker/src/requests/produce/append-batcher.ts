@@ -14,9 +14,6 @@ const combinedBytesMax = 64 * 1024;
 const turnBytesMax = 8 * 1024 * 1024;
 /** Small appends are slow too if each must open or create files. */
 const turnMsMax = 20;
-/** For less than this, a turn of waiting costs more than the writes that it can save. */
-const waitingPartitionsMin = 16;
-const waitingBytesMin = 128 * 1024;
 
 /** The validated batches of one request for one partition. */
 export interface Append {
@@ -43,7 +40,7 @@ export class AppendBatcher {
   readonly #nowMs: () => number;
   readonly #nextTurn: (run: () => void) => void;
   #queued = new Map<Partition, Append[]>();
-  /** The appends that wait for the next turn. */
+  /** The appends that did not fit into this turn. */
   #rest = new Map<Partition, Append[]>();
   #sinceMs = 0;
 
@@ -70,8 +67,7 @@ export class AppendBatcher {
   readonly #run = (): void => {
     const queued = this.#queued;
     this.#queued = new Map();
-    if (!awaitsOthers(queued)) this.#append(queued, this.#sinceMs);
-    else for (const [partition, appends] of queued) this.#postpone(partition, appends);
+    this.#append(queued, this.#sinceMs);
   };
 
   readonly #runRest = (): void => {
@@ -103,22 +99,6 @@ export class AppendBatcher {
     this.#queued.delete(partition);
     this.#rest.set(partition, [...appends, ...later]);
   }
-}
-
-/**
- * Whether the appends wait for the other requests of this turn. A large request fills a read of its socket, so it never
- * arrives together with another. Only partitions that still replicate earlier records count, so a client that sends one
- * request at a time is not delayed.
- */
-function awaitsOthers(queued: ReadonlyMap<Partition, readonly Append[]>): boolean {
-  if (queued.size < waitingPartitionsMin) return false;
-  let [count, bytes] = [0, 0];
-  for (const [partition, appends] of queued) {
-    if (partition.highWatermark === partition.log.logEndOffset) continue;
-    count++;
-    for (const { records, requiresAll } of appends) if (requiresAll) bytes += records.length;
-  }
-  return count >= waitingPartitionsMin && bytes >= waitingBytesMin;
 }
 
 /** Splits the appends into runs that fit into one write. */
