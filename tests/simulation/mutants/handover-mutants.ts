@@ -156,9 +156,9 @@ export const handoverMutants: readonly Mutant[] = [
   },
   {
     name: 'return-the-leaders-to-a-limited-broker',
-    file: `${broker}replication/slow-hosts/suspect.ts`,
-    line: 'this.slowness.observe(isSlow || isKept, nowMs);',
-    wrong: 'this.slowness.observe(isSlow, nowMs);',
+    file: `${broker}replication/slow-hosts/relapse.ts`,
+    line: 'return isSlow || (isLimited && nowMs < keptUntilMs && this.#load > load / 2);',
+    wrong: 'return isSlow;',
     guard: 'row 111',
     test: monitorTest,
   },

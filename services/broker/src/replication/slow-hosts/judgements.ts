@@ -79,7 +79,7 @@ export function judgeResponses(peer: ProbedPeer, others: readonly ProbedPeer[], 
   const shares = others.flatMap(({ response }) => response?.availableShare ?? []);
   const isLimited = shares.length > 0 && toleratedShareFactor * availableShare < Math.min(...shares);
   return {
-    limitedLoad: isLimited ? observer.bytesPerSecond : undefined,
+    strain: { isLimited, bytesPerSecond: observer.bytesPerSecond },
     normalMs: peersMs === undefined ? undefined : Math.max(peersMs, usualMs, ownDelayMs),
     excusedMs: isBusy && workMs === undefined ? Infinity : peer.workMs,
     isCertain: nowMs - peer.lostAtMs < tickMs && hasOneLossyLink([peer, ...others], nowMs),

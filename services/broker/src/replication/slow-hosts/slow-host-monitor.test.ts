@@ -64,6 +64,18 @@ test.each([
   expect(await slowAfter(15_000)).toEqual([]);
 });
 
+test('a broker with a low CPU limit returns after two freezes, each of which leaves it a backlog', async () => {
+  const { first, slowAfter } = await monitors(3, { limitCores: 0.25 });
+  for (let i = 0; i < 2; i++) {
+    first.responseMs = 5_000;
+    expect(await slowAfter(2_000)).toEqual(['0 responses silent']);
+    first.responseMs = 80;
+    expect(await slowAfter(4_000)).toEqual(['0 responses slow']);
+    first.responseMs = 1;
+    expect(await slowAfter(15_000)).toEqual([]);
+  }
+});
+
 type Cluster = Awaited<ReturnType<typeof monitors>>;
 
 test.each<[string, (cluster: Cluster) => unknown]>([
@@ -74,7 +86,7 @@ test.each<[string, (cluster: Cluster) => unknown]>([
   const cluster = await slowAsLeader(0.25, 2);
   expect(await cluster.slowAfter(20_000)).toEqual(['0 responses slow']);
   change(cluster);
-  expect(await cluster.slowAfter(15_000)).toEqual([]);
+  expect(await cluster.slowAfter(25_000)).toEqual([]);
 });
 
 test.each([1, 2, 3, 4, 5, 6])(

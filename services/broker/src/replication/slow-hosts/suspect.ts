@@ -2,12 +2,11 @@ import { isMuchSlower, Slowness } from '@naru/runtime';
 import { tickMs } from '../../log/directories/disk-monitor.ts';
 import { LatencyMeter } from '../../log/directories/latency-meter.ts';
 import type { SlowReport } from '../../metadata/slow-reports.ts';
+import { Relapse, type Strain } from './relapse.ts';
 
 const averagedPeriods = 16;
 /** Only the beginning of a stall counts as slowness, so that the tolerated silence alone limits a single stall. */
 const countedStallMs = 3 * tickMs;
-/** A broker that its processor has made slow twice within this time stays aside for as long, unless something changes. */
-const relapseMs = 3_600_000;
 
 /** What one period says about a disk or a neighbour. */
 export interface Judgement {
@@ -17,8 +16,7 @@ export interface Judgement {
   readonly excusedMs?: number;
   /** A slow period counts twice, and suffices to renew a finding. */
   readonly isCertain?: boolean;
-  /** The load of the cluster, if the neighbour can have much less of a processor than the others. */
-  readonly limitedLoad?: number | undefined;
+  readonly strain?: Strain;
   /** Set if the operation has stalled for too long, to its time elsewhere. */
   readonly silentBesideMs: number | undefined;
 }
@@ -30,9 +28,10 @@ export class Suspect {
   /** The usual time of the operation. A fault that was found does not count. */
   averageMs = 0;
   #isSilent = false;
+  /** The current finding includes a silence, which no limit explains. */
+  #wasSilent = false;
   #figures = { ms: 0, peersMs: 0 };
-  /** The last finding that began with a limited processor: its load, its last period, and the end of its extension. */
-  #overload = { load: 0, lastMs: Number.NEGATIVE_INFINITY, keptUntilMs: 0, isCurrent: false };
+  readonly #relapse = new Relapse();
 
   constructor(meter = new LatencyMeter()) {
     this.meter = meter;
@@ -51,34 +50,23 @@ export class Suspect {
     if (meter.idleMs === 0) this.averageMs = this.finding ? 0 : this.averageMs + stepMs;
   }
 
-  add({ normalMs, excusedMs = 0, isCertain, limitedLoad, silentBesideMs }: Judgement, nowMs: number): void {
+  add({ normalMs, excusedMs = 0, isCertain, strain, silentBesideMs }: Judgement, nowMs: number): void {
     const { idleMs, stalledMs, currentMs, recent } = this.meter;
     const isBetweenOperations = idleMs > 0 && recent.length > 0;
     if (!isBetweenOperations && stalledMs <= countedStallMs) {
       const isSlow =
         idleMs === 0 && normalMs !== undefined && isMuchSlower(currentMs - excusedMs, normalMs, Boolean(this.finding));
       if (isSlow) this.#figures = { ms: Math.max(...recent), peersMs: normalMs };
-      // Such a broker responds well without its leaders, and would be slow again after every check of preferred leaders.
-      const { load, keptUntilMs, isCurrent } = this.#overload;
-      const wasFound = this.finding !== undefined;
-      const isKept = wasFound && isCurrent && nowMs < keptUntilMs && (limitedLoad ?? 0) > load / 2;
-      this.slowness.observe(isSlow || isKept, nowMs);
-      this.#noteOverload(wasFound ? undefined : limitedLoad, nowMs);
+      this.#wasSilent &&= this.finding !== undefined;
+      const isFound = this.finding !== undefined && !this.#wasSilent;
+      this.slowness.observe(strain ? this.#relapse.observe(isFound, isSlow, strain, nowMs) : isSlow, nowMs);
       if (isSlow && isCertain && this.finding) this.slowness.declareSlow(nowMs);
       else if (isSlow && isCertain) this.slowness.observe(true, nowMs);
     }
     if (silentBesideMs === undefined) return;
     if (!this.#isSilent) this.#figures = { ms: stalledMs, peersMs: silentBesideMs };
     this.#isSilent = true;
+    this.#wasSilent = true;
     this.slowness.declareSlow(nowMs);
-  }
-
-  #noteOverload(newLoad: number | undefined, nowMs: number): void {
-    const last = this.#overload;
-    if (this.finding === undefined) last.isCurrent = false;
-    else if (newLoad !== undefined) {
-      const keptUntilMs = nowMs - last.lastMs < relapseMs ? nowMs + relapseMs : 0;
-      this.#overload = { load: newLoad, lastMs: nowMs, keptUntilMs, isCurrent: true };
-    } else if (last.isCurrent) last.lastMs = nowMs;
   }
 }
