@@ -10,6 +10,8 @@ export interface Task {
   readonly role: 'producer' | 'consumer';
   readonly topic: string;
   readonly records: number;
+  /** This many callers each await one record at a time. Otherwise the calls have many records. */
+  readonly callers?: number;
 }
 
 interface Message {
@@ -58,7 +60,8 @@ const clients: Readonly<Record<string, () => Promise<NodeClient>>> = {
     const client = new Client({ bootstrapServers: servers });
     const producer = client.producer();
     return {
-      send: (_, messages) => producer.sendMany(messages),
+      send: (_, messages) =>
+        messages.length === 1 ? producer.send(messages[0] as Message) : producer.sendMany(messages),
       async read(topic, onValue) {
         await using consumer = client.consumer({ groupId: randomUUID(), autoOffsetReset: 'earliest' });
         consumer.subscribe([topic]);
@@ -102,14 +105,14 @@ async function read(client: NodeClient, { topic, records }: Task): Promise<numbe
   return (records * 1_000) / (endedMs - startedMs);
 }
 
-async function write(client: NodeClient, { topic, records }: Task): Promise<number> {
+async function write(client: NodeClient, { topic, records, callers }: Task): Promise<number> {
   let next = 0;
   const message = (): Message => ({ topic, key: Buffer.from(`key-${next++}`), value });
   const call = async (): Promise<void> => {
-    while (next < records) await client.send(topic, Array.from({ length: recordsPerCall }, message));
+    while (next < records) await client.send(topic, Array.from({ length: callers ? 1 : recordsPerCall }, message));
   };
   const startedMs = performance.now();
-  await Promise.all(Array.from({ length: callsInFlight }, call));
+  await Promise.all(Array.from({ length: callers ?? callsInFlight }, call));
   return (next * 1_000) / (performance.now() - startedMs);
 }
 

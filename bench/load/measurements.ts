@@ -132,18 +132,21 @@ export class Driver implements AsyncDisposable {
   }
 
   /**
-   * Repeats a round of small, medium and large requests, of the light load, and of the workloads with groups, whose
-   * compression and transactions run other code. Returns false if the time ran out before it had settled.
+   * Repeats a round of small, medium and large requests, of the light and awaited loads, and of the workloads with
+   * groups, whose compression and transactions run other code. Returns false if the time ran out before it had
+   * settled.
    */
   async warmUp(workloads: readonly Workload[], secondsMax: number): Promise<boolean> {
-    const clients = [...new Set(workloads.flatMap(({ client }) => (client === 'light' ? [] : client)))];
+    const clients = [
+      ...new Set(workloads.flatMap(({ client }) => (client === 'java' || client === 'sdk' ? client : []))),
+    ];
     const plain = ['single-24', 'paced-24', 'full-24'].flatMap((name) =>
       clients.map((client): Workload => ({ ...workloadOf(name), client, seconds: 4 / clients.length })),
     );
     const round = [
       ...plain,
       ...workloads
-        .filter(({ groups, batchRecords }) => groups + batchRecords > 0)
+        .filter(({ groups, batchRecords, writers }) => groups + batchRecords + writers > 0)
         .map((each) => ({ ...each, seconds: 3 })),
     ];
     const costs: number[] = [];

@@ -7,7 +7,7 @@ import type { Settings } from '../systems.ts';
 
 interface Base {
   readonly title: string;
-  readonly product: 'naru' | 'baseline' | 'kafka' | 'floor';
+  readonly product: 'naru' | 'baseline' | 'kafka' | 'nats' | 'floor';
   readonly settings?: Settings;
 }
 
@@ -18,6 +18,8 @@ const bases: Readonly<Record<string, Base>> = {
   baseline: { title: 'Baseline', product: 'baseline' },
   kafka: { title: kafka, product: 'kafka' },
   'kafka-synced': { title: `${kafka} with syncs`, product: 'kafka', settings: { 'log.flush.interval.messages': '1' } },
+  nats: { title: 'NATS', product: 'nats' },
+  'nats-synced': { title: 'NATS with syncs', product: 'nats', settings: { sync_interval: 'always' } },
   floor: { title: 'Floor', product: 'floor' },
 };
 
@@ -32,7 +34,7 @@ export interface Variant extends Base {
 export function variantOf(name: string): Variant {
   const [, word = '', tls, gp3, backup] = /^([a-z-]+)(\+tls)?(\+gp3)?(\+backup)?$/.exec(name) ?? [];
   const base = Object.hasOwn(bases, word) ? bases[word] : undefined;
-  if (base === undefined || (tls && base.product === 'floor'))
+  if (base === undefined || (tls && ['nats', 'floor'].includes(base.product)))
     throw new Error(`unknown system '${name}'; use NAME[+tls][+gp3][+backup] with ${Object.keys(bases).join(', ')}`);
   if (backup && base.product !== 'naru') throw new Error(`only Naru has a backup; remove '+backup' from '${name}'`);
   const title = `${base.title}${tls ? ', secured' : ''}${gp3 ? ', gp3' : ''}${backup ? ', with backup' : ''}`;

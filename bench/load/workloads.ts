@@ -26,6 +26,8 @@ interface Kind {
   readonly backlog: number;
   /** The records in each batch of the light load. With 0, a real client forms the batches. */
   readonly batchRecords: number;
+  /** Unless it is 0, this many writers replace the producers. Each waits for one record before it sends the next. */
+  readonly writers: number;
 }
 
 const full: Kind = {
@@ -42,6 +44,7 @@ const full: Kind = {
   seconds: 15,
   backlog: 0,
   batchRecords: 0,
+  writers: 0,
 };
 const json: Kind = { ...full, title: 'JSON to a group', jsonBytes: 200, consumers: 0, groups: 1 };
 const paced: Kind = { ...full, title: '5,000/s', rate: 5_000 };
@@ -59,6 +62,14 @@ const light = (batchRecords: number): Kind => ({
   seconds: 10,
 });
 
+const awaited = (writers: number): Kind => ({
+  ...full,
+  title: `${writers === 1 ? 'one writer' : `${writers} writers`} of single records`,
+  writers,
+  consumers: 0,
+  seconds: 8,
+});
+
 const kinds = {
   full,
   paced,
@@ -67,6 +78,9 @@ const kinds = {
   'light-small': light(1),
   'light-medium': light(6),
   'light-large': light(256),
+  'awaited-1': awaited(1),
+  'awaited-12': awaited(12),
+  'awaited-96': awaited(96),
   lz4: { ...json, title: 'JSON with lz4 to a group', settings: { 'compression.type': 'lz4' } },
   zstd: { ...json, title: 'JSON with zstd to a group', settings: { 'compression.type': 'zstd' } },
   'fan-out': { ...json, title: '1,000/s to 12 groups', rate: 1_000, groups: 12 },
@@ -94,7 +108,7 @@ const kinds = {
 export interface Workload extends Kind {
   readonly name: string;
   readonly kind: keyof typeof kinds;
-  readonly client: 'java' | 'sdk' | 'light';
+  readonly client: 'java' | 'sdk' | 'light' | 'prepared-writers' | 'sdk-writers';
   readonly partitions: number;
 }
 
@@ -112,14 +126,12 @@ export function workloadOf(name: string): Workload {
   if (sdk && needsJavaClient(kinds[kind]))
     throw new Error(`only the Java client runs '${kind}'; remove 'sdk-' from '${name}'`);
   const title = `${sdk ? 'SDK, ' : ''}${partitions.toLocaleString('en-US')} partitions, ${kinds[kind].title}`;
-  return {
-    ...kinds[kind],
-    name,
-    kind,
-    title,
-    partitions,
-    client: kinds[kind].batchRecords > 0 ? 'light' : sdk ? 'sdk' : 'java',
-  };
+  return { ...kinds[kind], name, kind, title, partitions, client: clientOf(kinds[kind], sdk !== undefined) };
+}
+
+function clientOf({ writers, batchRecords }: Kind, isSdk: boolean): Workload['client'] {
+  if (writers > 0) return isSdk ? 'sdk-writers' : 'prepared-writers';
+  return batchRecords > 0 ? 'light' : isSdk ? 'sdk' : 'java';
 }
 
 export interface Sample {

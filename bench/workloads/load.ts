@@ -6,9 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Floor } from '../limits/floor.ts';
+import { AwaitedLoad, preparedWriters, sdkWriters } from '../load/awaited-load.ts';
 import { JavaLoad } from '../load/java-load.ts';
 import { LightLoad } from '../load/light-load.ts';
 import { Driver, type Loads, type Metric, metrics, observe, type Result, warmUpNote } from '../load/measurements.ts';
+import { natsVersion, natsWriters, startNats } from '../load/nats.ts';
 import { SdkLoad } from '../load/sdk-load.ts';
 import { modelGp3, type Variant, variantOf } from '../load/variants.ts';
 import { needsJavaClient, type Workload, workloadOf } from '../load/workloads.ts';
@@ -27,6 +29,7 @@ const on = (systems: string, workloads: string): Table => ({ systems, workloads 
 export const comparisons = {
   load: on('naru,kafka', 'json-24,fan-out-24,transactions-24,replay-24,paced-100,write-100,many-full-100'),
   light: on('naru,kafka,kafka-synced,floor', 'light-small-100,light-medium-400,light-100,light-24'),
+  awaited: on('naru,kafka,nats,nats-synced', 'awaited-96-24,awaited-12-24,awaited-1-24,sdk-awaited-12-24'),
   secured: on('naru+tls,kafka+tls', 'full-24,light-24,replay-24'),
   commits: on('naru,kafka', 'commits-3'),
   sustained: on('naru+tls,kafka+tls,naru+tls+backup', 'sustained-24'),
@@ -85,32 +88,47 @@ export async function benchLoad(table: Table, options: LoadOptions): Promise<Fig
   await using java = needsJava ? await ifKafkaIsAvailable('Kafka and its client', JavaLoad.launch) : undefined;
   if (java === undefined) {
     const withSdk = (workload: Workload): Workload[] => {
-      if (workload.client === 'light') return [workload];
+      if (workload.client !== 'java') return [workload];
       if (!needsJavaClient(workload)) return [workloadOf(workload.name.replace(/^(sdk-)?/, 'sdk-'))];
       console.error(`Skipped ${workload.name}, which needs the Java client`);
       return [];
     };
     columns = columns.flatMap((each) => (isKafka(each) ? [] : { ...each, workloads: each.workloads.flatMap(withSdk) }));
   }
+  const nats = columns.some(isNats) ? await natsVersion() : undefined;
+  columns = columns.flatMap((each) => (isNats(each) ? natsColumn(each, nats) : each));
   await using running = new AsyncDisposableStack();
   const runners = new Map<Column, Runner>();
   // Kafka starts first, because its long warm-up also warms the client.
   for (const column of columns.toSorted((a, b) => Number(isKafka(b)) - Number(isKafka(a)))) {
     console.error(column.variant.title);
-    const runner = await start(column, { java, sdk: new SdkLoad(), light: new LightLoad() }, running, options).catch(
-      reportFailure,
-    );
+    const runner = await start(column, loadsWith(java), running, options).catch(reportFailure);
     if (runner !== undefined) runners.set(column, runner);
   }
   for (const workload of columns[0]?.workloads ?? []) {
     const withoutConsumers = options.withConsumers ? {} : { consumers: 0, groups: 0, lagMs: 0 };
     await alternate(
-      [...runners],
+      [...runners].filter(([{ workloads }]) => workloads.some(({ name }) => name === workload.name)),
       { ...workload, ...withoutConsumers, settings: { ...workload.settings, acks: options.acks ?? 'all' } },
       workload.kind === 'sustained' ? 1 : options.runs,
     );
   }
   return figuresOf(columns);
+}
+
+function loadsWith(java: JavaLoad | undefined): Loads {
+  const writers = { 'prepared-writers': new AwaitedLoad(preparedWriters), 'sdk-writers': new AwaitedLoad(sdkWriters) };
+  return { java, sdk: new SdkLoad(), light: new LightLoad(), ...writers };
+}
+
+const isNats = ({ variant }: Column): boolean => variant.product === 'nats';
+
+/** No client of Kafka can load NATS. */
+function natsColumn({ variant, workloads, results }: Column, version: string | undefined): Column[] {
+  if (version === undefined) return [];
+  const title = variant.title.replace('NATS', `NATS ${version}`);
+  const prepared = workloads.filter(({ client }) => client === 'prepared-writers');
+  return [{ variant: { ...variant, title }, workloads: prepared, results }];
 }
 
 function columnsOf(table: Table, { systems, workloads, baseline, withKafka }: LoadOptions): Column[] {
@@ -146,6 +164,7 @@ async function start(
   using _disk = variant.isOnGp3 ? modelGp3() : undefined;
   column.syncMs = Number(execFileSync(process.execPath, [join(import.meta.dirname, '../limits/sync.ts')]));
   if (product === 'floor') return (workload) => measureFloor(workload, options);
+  if (product === 'nats') return (workload) => measureNats(variant, workload, options);
   const settings = {
     ...commonSettings,
     ...(product === 'kafka' && kafkaSettings),
@@ -188,7 +207,16 @@ async function measureFloor(workload: Workload, { scale }: LoadOptions): Promise
   return await observe({ pids: floor.pids, brokerPids: floor.pids }, floor, 3 * scale, workload.seconds * scale);
 }
 
-function metricsOf({ kind, rate, consumers, groups }: Workload): Metric[] {
+/** NATS has no compiler to warm up, so each run has new servers. */
+async function measureNats({ settings }: Variant, workload: Workload, { scale }: LoadOptions): Promise<Result> {
+  await using nats = await startNats(settings);
+  const load = new AwaitedLoad(natsWriters);
+  await load.start(nats, 'load', workload);
+  const observed = observe({ pids: nats.pids, brokerPids: nats.pids }, load, 3 * scale, workload.seconds * scale);
+  return { ...(await observed.finally(() => load.stop())), mainThread: Number.NaN };
+}
+
+function metricsOf({ kind, rate, consumers, groups, writers }: Workload): Metric[] {
   if (kind === 'crash') return ['rate', 'memory', 'restart'];
   if (kind === 'checkpoint') return ['p50', 'p99', 'usualP99', 'worstP99', 'writes', 'memory'];
   if (kind === 'backlog') return ['consumed', 'cpuConsumed', 'compiler', 'p50', 'p99'];
@@ -200,6 +228,7 @@ function metricsOf({ kind, rate, consumers, groups }: Workload): Metric[] {
     'mainThread',
     'compiler',
   ];
+  if (writers > 0) return [...common, 'p50', 'p99', 'writes'];
   if (kind === 'sustained') return [...common, 'p50', 'p99', 'worstWindowP99', 'memory', 'memoryGrowth'];
   return rate === 0 ? [...common, 'writes', 'memory'] : [...common, 'p50', 'p99'];
 }

@@ -21,6 +21,12 @@ const program = fileURLToPath(new URL('../kafka/node-client.ts', import.meta.url
 const sdk: NodeClient = { title: 'SDK', name: 'naru', modules: import.meta.dirname };
 const writing: Task = { role: 'producer', topic: 'written', records: 400_000 };
 const reading: Task = { role: 'consumer', topic: 'read', records: 1_000_000 };
+const tasks: readonly Task[] = [
+  { ...writing, records: 1_500, callers: 1 },
+  { ...writing, records: 4_000, callers: 8 },
+  writing,
+  reading,
+];
 
 /** Compares the SDK's producer and consumer with other Node clients, on Naru and on Apache Kafka. */
 export async function benchNodeClients({ runs, withKafka, baseline }: LoadOptions): Promise<Figure[]> {
@@ -37,11 +43,9 @@ export async function benchNodeClients({ runs, withKafka, baseline }: LoadOption
       ...(await confluentIfAvailable()),
     ];
     const compare = async (system: string, start: () => Promise<Cluster>, producerAim: number): Promise<void> => {
-      const [written = [], read = []] = await measure(start, clients, runs);
-      figures.push(
-        figureOf(writing, system, producerAim, clients, written),
-        figureOf(reading, system, 1.25, clients, read),
-      );
+      const rates = await measure(start, clients, runs);
+      for (const [i, task] of tasks.entries())
+        figures.push(figureOf(task, system, task === writing ? producerAim : 1.25, clients, rates[i] ?? []));
     };
     await compare('Naru', startLocalCluster, 3);
     if (withKafka) await compare(`Kafka ${release.version}`, startApacheCluster, 1.5);
@@ -55,7 +59,7 @@ export async function benchNodeClients({ runs, withKafka, baseline }: LoadOption
 async function besideBaseline(runs: number, checkout: string): Promise<Figure[]> {
   const clients = [sdk, { ...sdk, title: 'baseline', modules: resolve(checkout) }];
   const rates = await measure(startLocalCluster, clients, runs);
-  return [writing, reading].map((task, i) => figureOf(task, 'Naru', 0.95, clients, rates[i] ?? []));
+  return tasks.map((task, i) => figureOf(task, 'Naru', 0.95, clients, rates[i] ?? []));
 }
 
 async function confluentIfAvailable(): Promise<NodeClient[]> {
@@ -70,7 +74,7 @@ async function confluentIfAvailable(): Promise<NodeClient[]> {
 }
 
 function figureOf(
-  { role }: Task,
+  { role, callers }: Task,
   system: string,
   aim: number,
   clients: readonly NodeClient[],
@@ -78,8 +82,9 @@ function figureOf(
 ): Figure {
   const [own = Number.NaN, ...others] = rates;
   const each = clients.map(({ title }, i) => `${title} ${Math.round(rates[i] as number).toLocaleString('en-US')}`);
+  const awaited = callers ? `, ${callers === 1 ? 'one caller' : `${callers} callers`} awaiting each record` : '';
   return {
-    name: `SDK ${role} with its defaults, 100 B, on ${system}`,
+    name: `SDK ${role} with its defaults${awaited}, 100 B, on ${system}`,
     value: own,
     unit: 'records/s',
     limit: { name: 'the fastest other client', value: Math.max(...others) },
@@ -88,7 +93,7 @@ function figureOf(
   };
 }
 
-/** Returns the median records per second of each client, first in writing and then in reading. */
+/** Returns the median records per second of each client, for each of the tasks. */
 async function measure(
   start: () => Promise<Cluster>,
   clients: readonly NodeClient[],
@@ -104,7 +109,7 @@ async function measure(
   const children = clients.map(({ name, modules }) => fork(program, [name, modules, bootstrapServers]));
   try {
     await rateOf(children[0] as ChildProcess, { ...reading, role: 'producer' });
-    return await Array.fromAsync([writing, reading], async (task) => {
+    return await Array.fromAsync(tasks, async (task) => {
       const round = (): Promise<number[]> => Array.fromAsync(children, (child) => rateOf(child, task));
       const [_warmUp, ...rounds] = await Array.fromAsync({ length: 1 + runs }, round);
       return children.map((_, i) => median(rounds.map((rates) => rates[i] as number)));
