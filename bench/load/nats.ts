@@ -1,4 +1,4 @@
-/** Three servers of NATS JetStream as a peer for awaited records. A stream with three replicas stands for a partition. */
+/** Three servers of NATS JetStream as a peer. A stream with three replicas stands for a partition. */
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
