@@ -75,3 +75,19 @@ it('rejects malformed requests, treats names as data, and creates a connector on
     expect((await worker.request('DELETE', `/connectors/${encodeURIComponent(name)}`)).status).toBe(204);
   }
 });
+
+it('resets the offsets of a sink that was stopped while its group was still forming', slow, async () => {
+  await using cluster = await ConnectCluster.start({ settings: { 'group.initial.rebalance.delay.ms': 120_000 } });
+  const worker = await cluster.startWorker();
+  const admin = cluster.client.admin();
+  await admin.createTopics([{ name: 'lines', partitions: 1 }]).orThrow();
+  const config = { 'connector.class': 'FileStreamSink', file: 'out.txt', topics: 'lines' };
+  await worker.request('PUT', '/connectors/out/config', config);
+  const states = async () => (await admin.listGroups()).map(({ state }) => state);
+  await expect.poll(states, patiently).toEqual(['PreparingRebalance']);
+  await worker.request('PUT', '/connectors/out/stop');
+  const offsets = [{ partition: { kafka_topic: 'lines', kafka_partition: 0 }, offset: { kafka_offset: 1 } }];
+  expect((await worker.request('PATCH', '/connectors/out/offsets', { offsets })).status).toBe(200);
+  expect((await worker.request('DELETE', '/connectors/out/offsets')).status).toBe(200);
+  expect((await worker.request('GET', '/connectors/out/offsets')).body).toEqual({ offsets: [] });
+});

@@ -68,7 +68,7 @@ export class OffsetsApi {
       const committed = (await admin.listGroupOffsets(group)).filter(({ offset }) => offset !== undefined);
       await forget(parsed ?? (await partitionsOf(admin, connector, committed)));
       if (parsed === undefined) {
-        if (committed.length > 0) await admin.deleteGroups([group]).orThrow();
+        if (committed.length > 0) await resetGroup(admin, group, committed);
         return;
       }
       const altered = parsed.flatMap(({ offset, ...partition }) => (offset === null ? [] : [{ ...partition, offset }]));
@@ -89,6 +89,13 @@ export class OffsetsApi {
       await client.close();
     }
   }
+}
+
+/** A task that stops during its join leaves a rebalance without members, in which the group cannot be deleted. */
+async function resetGroup(admin: Admin, group: string, committed: readonly TopicPartition[]): Promise<void> {
+  const [described] = await admin.describeGroups([group]);
+  const isAbandoned = described?.state === 'PreparingRebalance' && described.members.length === 0;
+  await (isAbandoned ? admin.deleteGroupOffsets(group, committed) : admin.deleteGroups([group])).orThrow();
 }
 
 function parseSinkOffset({ partition, offset }: ConnectorOffset): TopicPartition & { offset: bigint | null } {
