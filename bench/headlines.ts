@@ -18,6 +18,8 @@ const slowDisk = 'Syncs of one host take 300 ms longer';
 const chosen = [
   ['light', `${fullBatches}: acknowledged`, 'Write throughput on 100 partitions'],
   ['light', '24 partitions, batches of 16 KiB: acknowledged', 'Write throughput on 24 partitions'],
+  ['awaited', '24 partitions, 12 writers of single records: acknowledged', 'Awaited records of 200 bytes, 12 writers'],
+  ['awaited', '24 partitions, one writer of single records: acknowledged', 'Awaited records of 200 bytes, one writer'],
   ['light', `${fullBatches}: memory of a broker`, 'Memory of a broker at full load'],
   ['sustained', `${tenMinutes}: p50`, 'Median write latency at 5,000 records/s'],
   ['sustained', `${tenMinutes}: p99`, 'p99 write latency at 5,000 records/s'],
