@@ -6,6 +6,8 @@ const sampleMs = 5;
 const jitterMs = 2;
 /** A few shorter pauses in a row are still no match for the retransmission of a packet. */
 const longPauseMs = 50;
+/** Linux renews a CPU limit every 100 ms, and several threads can overdraw one such period. */
+const throttledMsMax = 200;
 const watchedMs = 10_000;
 /** Its roles are better off only on a host that would give them this much more than they use here. */
 const headroomFactor = 1.25;
@@ -95,8 +97,9 @@ export class ProcessorMeter implements Processor {
     // A pause can have begun before the timer was due.
     const pauseMs = Math.min(gapMs, 2 * (gapMs - sampleMs - jitterMs));
     if (pauseMs <= 0) return 0;
-    // A CPU limit stops a process for the work that it has done before the pause.
-    const share = Math.max(this.usedShare, (this.#cpuMs() - this.#last.cpuMs) / gapMs);
-    return pauseMs * Math.min(1, share / this.#fairShare);
+    const explained = (ms: number, share: number): number => ms * Math.min(1, share / this.#fairShare);
+    // A CPU limit stops a process for the work that it has done before the pause, but not for long.
+    const byLimitMs = explained(Math.min(pauseMs, throttledMsMax), this.usedShare);
+    return Math.max(byLimitMs, explained(pauseMs, (this.#cpuMs() - this.#last.cpuMs) / gapMs));
   }
 }

@@ -33,6 +33,15 @@ test.each([true, false])('the long turns of a busy broker are no fault, but its 
   expect(await slowAfter(2_000)).toEqual(['0 responses silent']);
 });
 
+test.each([0.05, 0.4])('earlier work of %f cores does not delay the finding of a starved broker', async (cpuShare) => {
+  const { hosts, first, slowAfter } = await monitors(3, { cpuShare });
+  for (const host of hosts) host.limitCores = 0.4;
+  await slowAfter(2_500);
+  first.cpuShare = cpuShare / 10;
+  first.node.starve(0.1, 500);
+  expect(await slowAfter(2_000)).toEqual(['0 responses slow']);
+});
+
 test('a broker at its CPU limit is slow only if the others have a higher limit', async () => {
   const { hosts, first, slowAfter } = await monitors();
   for (const host of hosts) host.limitCores = 0.5;
