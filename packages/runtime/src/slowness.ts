@@ -49,14 +49,15 @@ export class Slowness {
     return this.#score > 0;
   }
 
-  observe(isSlow: boolean, nowMs: number): void {
+  /** While `isHeld` is set, a recovering node stays so. */
+  observe(isSlow: boolean, nowMs: number, isHeld = false): void {
     this.#score = Math.max(0, this.#score + (isSlow ? slowWeight : -1));
     this.#normalPeriods = isSlow ? 0 : this.#normalPeriods + 1;
     if (this.#score >= periodsToDecide * slowWeight) this.declareSlow(nowMs);
     else if (this.#normalPeriods < periodsToDecide) return;
     else if (this.#stage === 'slow') this.#enter('recovering', nowMs);
-    else if (this.#stage === 'recovering' && nowMs - this.#stageSinceMs >= this.#holdMs && !this.isSuspected)
-      this.reset(nowMs);
+    else if (isHeld || this.isSuspected) return;
+    else if (this.#stage === 'recovering' && nowMs - this.#stageSinceMs >= this.#holdMs) this.reset(nowMs);
   }
 
   /** For evidence that needs no further periods, such as a long silence. */

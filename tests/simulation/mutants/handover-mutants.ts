@@ -157,8 +157,8 @@ export const handoverMutants: readonly Mutant[] = [
   {
     name: 'return-the-leaders-to-a-limited-broker',
     file: `${broker}replication/slow-hosts/relapse.ts`,
-    line: 'return isSlow || (isLimited && nowMs < keptUntilMs && this.#load > load / 2);',
-    wrong: 'return isSlow;',
+    line: 'return nowMs < keptUntilMs && this.#limitedShare > 1 / 2 && this.#load > load / 2;',
+    wrong: 'return false;',
     guard: 'row 111',
     test: monitorTest,
   },

@@ -2,7 +2,7 @@ import type { HttpRequest } from '@naru/http';
 import { describe, expect, test } from 'vitest';
 import { excessesOf } from '../checkers/service.ts';
 import { DisksStage, topic } from '../storage/disks-stage.ts';
-import { type HostFault, type ServiceFault, slowSyncs } from './faults.ts';
+import { type HostFault, only, type ServiceFault, serviceFaults, slowSyncs } from './faults.ts';
 import { ServiceStage, type StageOptions } from './stage.ts';
 
 async function start(options: Partial<StageOptions> = {}) {
@@ -206,14 +206,10 @@ test('a request for /v1/can-restart recalls a slow broker, and the recall ends i
   expect(isAside()).toBe(true);
 });
 
-test('a rolling restart keeps two replicas in sync while a busy broker stays slow', async () => {
-  const brokerSettings = { 'min.insync.replicas': 2 };
-  const { stage, changes, isAside, longestMs } = await start({ slowdown: 4, cpuShare: 0.6, brokerSettings });
+async function restartAll(stage: ServiceStage, ids = stage.world.brokerIds) {
   const { sim, world } = stage;
-  const heal = stage.inject('throttled');
-  await stage.until(isAside, 4_000);
   const request = { query: new URLSearchParams(), mayReadNames: () => true } as HttpRequest;
-  for (const id of world.brokerIds) {
+  for (const id of ids) {
     const status = async () => (await world.brokers.get(id)?.restartCheck.handle(request))?.status;
     for (let attempt = 0; (await sim.complete(status())) !== 200; attempt++) {
       expect(attempt).toBeLessThan(20);
@@ -223,8 +219,47 @@ test('a rolling restart keeps two replicas in sync while a busy broker stays slo
     world.start(`b${id}`);
     await stage.until(() => world.brokers.has(id));
   }
+}
+
+test('a rolling restart keeps two replicas in sync while a busy broker stays slow', async () => {
+  const brokerSettings = { 'min.insync.replicas': 2 };
+  const { stage, changes, isAside, longestMs } = await start({ slowdown: 4, cpuShare: 0.6, brokerSettings });
+  const heal = stage.inject('throttled');
+  await stage.until(isAside, 4_000);
+  await restartAll(stage);
   expect(Math.min(...changes)).toBe(2);
   expect(longestMs()).toBeLessThan(3_000);
   heal();
+  await stage.finish();
+});
+
+test('a broker that stays aside for its CPU limit returns whenever another broker is worse or leaves', async () => {
+  const brokerSettings = { 'min.insync.replicas': 2, 'offsets.topic.num.partitions': 3 };
+  const { stage, second, changes, isAside, isInSync, longestMs } = await start({ slowdown: 4, brokerSettings });
+  const { sim, world } = stage;
+  stage.cpuLimits.set(stage.victim, 0.25);
+  for (let round = 0; round < 2; round++) {
+    await stage.until(isInSync, 20_000);
+    const heal = stage.inject(only('b', serviceFaults.throttled));
+    await stage.until(isAside, 6_000);
+    heal();
+  }
+  await sim.runFor(15_000);
+  expect(isAside()).toBe(true);
+  for (const fault of ['sync-1000', 'frozen'] as const) {
+    const heal = stage.inject(only('b', serviceFaults[fault]), second);
+    await stage.until(() => isInSync() && isAside(second), 4_000);
+    await sim.runFor(1_000);
+    expect(longestMs()).toBeLessThan(3_500);
+    heal();
+    await stage.until(() => isInSync(second) && isAside());
+  }
+  changes.length = 0;
+  const { maintenance } = world.brokers.get(second) ?? expect.unreachable();
+  await sim.complete(maintenance.begin());
+  expect(maintenance.leaderships).toEqual([]);
+  await sim.complete(maintenance.end());
+  await restartAll(stage, [second, ...world.brokerIds.filter((id) => id !== second)]);
+  expect(Math.min(...changes)).toBe(2);
   await stage.finish();
 });

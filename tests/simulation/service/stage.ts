@@ -71,11 +71,14 @@ function parametersOf({ seed, brokerSettings = {}, coordinatorSettings = {} }: S
   };
 }
 
-function loadOf(node: SimulatedNode, share = 0.05): ProcessLoad {
+function loadOf(node: SimulatedNode, limitCores: () => number | undefined, share = 0.05): ProcessLoad {
   const { runtime } = node;
   const cpuMs = (): number => share * (runtime.clock.monotonicMs() - node.pausedMs);
-  // As for the pauses of a virtual machine, the kernel reports neither a limit nor a wait.
-  const read = (path: string): string => (path.endsWith('schedstat') ? `${1e6 * cpuMs()} 0` : '');
+  const read = (path: string): string => {
+    if (path.endsWith('cpu.max')) return `${1e5 * (limitCores() ?? 1)} 100000`;
+    // As for the pauses of a virtual machine, the kernel reports no wait.
+    return path.endsWith('schedstat') ? `${1e6 * cpuMs()} 0` : '';
+  };
   return { idleShare: () => 1 - share, processor: new ProcessorMeter(runtime, cpuMs, read) };
 }
 
@@ -86,6 +89,8 @@ export class ServiceStage {
   readonly history = new History();
   /** The host with the requested roles. */
   victim = 0;
+  /** The CPU limits that the brokers read, in cores. Only an injected fault slows a broker down. */
+  readonly cpuLimits = new Map<number, number>();
   load!: ServiceLoad;
   readonly #options: StageOptions;
   readonly #log: RunLog;
@@ -99,7 +104,7 @@ export class ServiceStage {
 
   constructor(options: StageOptions, log = new RunLog()) {
     const world = new World(parametersOf(options), log);
-    world.loadOf = (node) => loadOf(node, options.cpuShare);
+    world.loadOf = (node) => loadOf(node, () => this.cpuLimits.get(idOf(node.name)), options.cpuShare);
     this.world = world;
     this.sim = world.sim;
     this.#options = options;

@@ -93,9 +93,25 @@ test.each<[string, (cluster: Cluster) => unknown]>([
   ['an hour has passed', ({ hosts }) => hosts.map((host) => Object.assign(host, { addedClockMs: 3_600_000 }))],
 ])('a broker that its CPU limit has made slow twice stays aside until %s', async (_, change) => {
   const cluster = await slowAsLeader(0.25, 2);
-  expect(await cluster.slowAfter(20_000)).toEqual(['0 responses slow']);
+  expect(await cluster.slowAfter(20_000)).toEqual(['0 responses recovering']);
   change(cluster);
   expect(await cluster.slowAfter(25_000)).toEqual([]);
+});
+
+test.each([1, 2, 3])('shares that vary alike on all hosts keep no broker aside: seed %i', async (seed) => {
+  const { hosts, first, slowAfter } = await monitors(3, {}, seed);
+  const { random, timers } = first.node.runtime;
+  const vary = () => {
+    for (const host of hosts) host.limitCores = 0.1 + 0.9 * random.nextFloat();
+    timers.after(2_000, vary);
+  };
+  vary();
+  for (let i = 0; i < 2; i++) {
+    first.responseMs = 80;
+    expect(await slowAfter(6_000)).toEqual(['0 responses slow']);
+    first.responseMs = 1;
+    expect(await slowAfter(20_000)).toEqual([]);
+  }
 });
 
 test.each([1, 2, 3, 4, 5, 6])(

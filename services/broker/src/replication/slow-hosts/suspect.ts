@@ -59,7 +59,7 @@ export class Suspect {
       if (isSlow) this.#figures = { ms: Math.max(...recent), peersMs: normalMs };
       this.#wasSilent &&= this.finding !== undefined;
       const isFound = this.finding !== undefined && !this.#wasSilent;
-      this.slowness.observe(strain ? this.#relapse.observe(isFound, isSlow, strain, nowMs) : isSlow, nowMs);
+      this.slowness.observe(isSlow, nowMs, strain && this.#relapse.observe(isFound, isSlow, strain, nowMs));
       if (isSlow && isCertain && this.finding) this.slowness.declareSlow(nowMs);
       else if (isSlow && isCertain) this.slowness.observe(true, nowMs);
     }
