@@ -9,6 +9,7 @@ import { RollingNodes } from './rolling-nodes.ts';
 /** Starts a coordinator, and broker 1 with an earlier release. `run` starts or restarts a broker with either code. */
 export async function startMixedNodes(release: Release): Promise<{
   client: Client;
+  nodes: RollingNodes;
   run: (id: number, code: 'earlier' | 'current') => Promise<unknown>;
 }> {
   const nodes = new RollingNodes();
@@ -41,5 +42,5 @@ export async function startMixedNodes(release: Release): Promise<{
   await run(1, 'earlier');
   const client = new Client({ bootstrapServers: `localhost:${port(9092)}`, logger: false });
   onTestFinished(() => client.close());
-  return { client, run };
+  return { client, nodes, run };
 }

@@ -71,6 +71,10 @@ export class RollingNodes {
     this.#nodes.delete(`${kind}-${id}`);
   }
 
+  signal(kind: NodeKind, id: number, signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#nodes.get(`${kind}-${id}`)?.process.signal(signal);
+  }
+
   /** Like `kill`, with a clean shutdown. */
   async stop(kind: NodeKind, id: number): Promise<void> {
     await this.#nodes.get(`${kind}-${id}`)?.process.stop();
