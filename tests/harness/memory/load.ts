@@ -93,7 +93,7 @@ export class MemoryLoad {
 
   /** Creates ACLs on new resources until they are refused, and returns their number. Needs an authorizer. */
   async fillAcls(nameLength = 240): Promise<number> {
-    return 500 * (await untilRefused('THROTTLING_QUOTA_EXCEEDED', (step) => this.addAcls(step, nameLength)));
+    return 500 * (await untilRefused('POLICY_VIOLATION', (step) => this.addAcls(step, nameLength)));
   }
 
   async addAcls(step: number, nameLength = 240): Promise<void> {
@@ -104,7 +104,11 @@ export class MemoryLoad {
       const entry = aclToKafka({ ...acl, resourceType, resourceName, principal: `User:load-${step % 20}` });
       return { ...entry, resourcePatternType: entry.patternType };
     });
-    await call(this.#broker, apis.createAcls, 3, { creations });
+    await call(this.#broker, apis.createAcls, 3, { creations }).catch((error: Error) => {
+      // In Kafka's protocol, CreateAcls has no retriable code for a lack of memory.
+      const isFull = error.message === 'POLICY_VIOLATION' && /memory/.test(String(error.cause));
+      throw isFull ? new Retriable(error.message) : error;
+    });
   }
 
   async deleteAcls(): Promise<void> {
