@@ -155,6 +155,14 @@ export const handoverMutants: readonly Mutant[] = [
     test: monitorTest,
   },
   {
+    name: 'excuse-any-pause-with-earlier-work',
+    file: 'packages/service-process/src/processor-meter.ts',
+    line: 'const throttledMsMax = 200;',
+    wrong: 'const throttledMsMax = Infinity;',
+    guard: 'row 111',
+    test: monitorTest,
+  },
+  {
     name: 'return-the-leaders-to-a-limited-broker',
     file: `${broker}replication/slow-hosts/relapse.ts`,
     line: 'return nowMs < keptUntilMs && this.#limitedShare > 1 / 2 && this.#load > load / 2;',
