@@ -1,5 +1,6 @@
 // Row 111: brokers of two releases exchange probes and reports.
 import { setTimeout as delay } from 'node:timers/promises';
+import type { TopicDescription } from '@naru/client';
 import { expect, test } from 'vitest';
 import { isInHistory } from '../compatibility/release-code.ts';
 import { releases } from '../compatibility/releases.ts';
@@ -20,8 +21,10 @@ test.skipIf(!isInHistory(releases['0.7.0'])).each(['earlier', 'current'] as cons
       await producer.sendMany(records);
       sent.push(...records.map(({ value }) => value));
     };
-    const isrSizes = async () =>
-      (await admin.describeTopics(['t']).orThrow())[0]?.partitions.map(({ isr }) => isr.length);
+    const isrSizes = async () => {
+      const [topic] = (await admin.describeTopics(['t']).orThrow()) as TopicDescription[];
+      return topic?.partitions.map(({ isr }) => isr.length);
+    };
     for (const id of [1, 2, 3]) {
       await expect.poll(() => write().then(isrSizes), { timeout: 60_000 }).toEqual([3, 3, 3]);
       // A broker is judged only after its first response to a probe.
