@@ -14,7 +14,7 @@ test.each<[string, Record<string, string>, number]>([
   ['', {}, Infinity],
 ])('the CPU limit in the groups %j', (groups, files, cores) => {
   const read = (path: string) => (path === '/proc/self/cgroup' ? groups : files[path.replace('/sys/fs/cgroup/', '')]);
-  expect(processorLimit((path) => read(path) ?? '')).toBe(cores);
+  expect(processorLimit((path) => read(path) ?? '').cores).toBe(cores);
 });
 
 test.each([
@@ -47,3 +47,22 @@ test.each([
     expect(samplesCount).toBe(0);
   },
 );
+
+test.each([
+  [100, 200],
+  [1_000, 500],
+])('with a period of %i ms, earlier work explains %i ms of a pause of 500 ms', async (periodMs, workMs) => {
+  const sim = createSimulation({ seed: 1 });
+  const node = sim.addNode('broker');
+  const read = (path: string) => (path.endsWith('cpu.max') ? `${500 * periodMs} ${1_000 * periodMs}` : '');
+  const meter = new ProcessorMeter(node.runtime, () => node.runtime.clock.monotonicMs() - node.pausedMs, read);
+  meter.update([]);
+  await sim.runFor(500);
+  meter.update([]);
+  meter.watch();
+  node.pause();
+  await sim.runFor(500);
+  node.resume();
+  await sim.runFor(100);
+  expect(meter.workMs).toBeCloseTo(workMs, -1);
+});

@@ -6,8 +6,9 @@ const sampleMs = 5;
 const jitterMs = 2;
 /** A few shorter pauses in a row are still no match for the retransmission of a packet. */
 const longPauseMs = 50;
-/** Linux renews a CPU limit every 100 ms, and several threads can overdraw one such period. */
-const throttledMsMax = 200;
+/** Linux renews a CPU limit after each period, and several threads can overdraw one. */
+const throttledPeriodsMax = 2;
+const defaultPeriodMs = 100;
 const watchedMs = 10_000;
 /** Its roles are better off only on a host that would give them this much more than they use here. */
 const headroomFactor = 1.25;
@@ -15,16 +16,25 @@ const headroomFactor = 1.25;
 const windowMs = 1_000;
 const limitIntervalMs = 2_000;
 
-/** The lowest CPU limit of this process's control group and the groups above it, in cores. */
-export function processorLimit(read = readSystemFile): number {
+/** The CPU limits of this process's control group and the groups above it. */
+function limitsOf(read: typeof readSystemFile): { cores: number; periodMs: number }[] {
   const { paths, isVersion1 } = controlGroups('cpu', read);
   const limits = paths.map((path) => {
     const [quota, period] = isVersion1
       ? ['quota', 'period'].map((name) => read(`${path}/cpu.cfs_${name}_us`))
       : read(`${path}/cpu.max`).split(' ');
-    return Number(quota) / Number(period);
+    return { cores: Number(quota) / Number(period), periodMs: Number(period) / 1_000 };
   });
-  return Math.min(...limits.filter((cores) => cores > 0));
+  return limits.filter(({ cores }) => cores > 0);
+}
+
+/** The lowest limit in cores, and the longest period, which is at least the default. */
+export function processorLimit(read = readSystemFile): { cores: number; periodMs: number } {
+  const limits = limitsOf(read);
+  return {
+    cores: Math.min(...limits.map(({ cores }) => cores)),
+    periodMs: Math.max(defaultPeriodMs, ...limits.map(({ periodMs }) => periodMs)),
+  };
 }
 
 export class ProcessorMeter implements Processor {
@@ -34,7 +44,7 @@ export class ProcessorMeter implements Processor {
   readonly #cpuMs: () => number;
   readonly #read: typeof readSystemFile;
   #totals: readonly { atMs: number; cpuMs: number; runNs: number; waitNs: number }[] = [];
-  #limit = { cores: 1, atMs: Number.NEGATIVE_INFINITY };
+  #limit = { cores: 1, periodMs: defaultPeriodMs, atMs: Number.NEGATIVE_INFINITY };
   /** A process that receives this share of a core is not starved. */
   #fairShare = busyShareMin;
   #isThrottled = false;
@@ -62,8 +72,7 @@ export class ProcessorMeter implements Processor {
     const now = { atMs: this.#runtime.clock.monotonicMs(), cpuMs: this.#cpuMs(), runNs, waitNs };
     const [first = now] = this.#totals;
     this.#totals = [...this.#totals.filter(({ atMs }) => now.atMs - atMs < windowMs), now];
-    if (now.atMs - this.#limit.atMs >= limitIntervalMs)
-      this.#limit = { cores: processorLimit(this.#read), atMs: now.atMs };
+    if (now.atMs - this.#limit.atMs >= limitIntervalMs) this.#limit = { ...processorLimit(this.#read), atMs: now.atMs };
     this.usedShare = (now.cpuMs - first.cpuMs) / (now.atMs - first.atMs) || 0;
     const [ranNs, waitedNs] = [runNs - first.runNs, waitNs - first.waitNs];
     if (ranNs > 0) this.availableShare = Math.min(this.#limit.cores, ranNs / (ranNs + waitedNs));
@@ -99,7 +108,7 @@ export class ProcessorMeter implements Processor {
     if (pauseMs <= 0) return 0;
     const explained = (ms: number, share: number): number => ms * Math.min(1, share / this.#fairShare);
     // A CPU limit stops a process for the work that it has done before the pause, but not for long.
-    const byLimitMs = explained(Math.min(pauseMs, throttledMsMax), this.usedShare);
+    const byLimitMs = explained(Math.min(pauseMs, throttledPeriodsMax * this.#limit.periodMs), this.usedShare);
     return Math.max(byLimitMs, explained(pauseMs, (this.#cpuMs() - this.#last.cpuMs) / gapMs));
   }
 }

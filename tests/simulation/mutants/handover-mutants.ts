@@ -157,8 +157,8 @@ export const handoverMutants: readonly Mutant[] = [
   {
     name: 'excuse-any-pause-with-earlier-work',
     file: 'packages/service-process/src/processor-meter.ts',
-    line: 'const throttledMsMax = 200;',
-    wrong: 'const throttledMsMax = Infinity;',
+    line: 'const throttledPeriodsMax = 2;',
+    wrong: 'const throttledPeriodsMax = Infinity;',
     guard: 'row 111',
     test: monitorTest,
   },
