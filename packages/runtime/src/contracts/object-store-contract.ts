@@ -56,7 +56,7 @@ const cases: Record<string, (store: ObjectStore) => Promise<void>> = {
         .filter((key) => key.startsWith(prefix))
         .map((key) => ({ key, size: key.length, isArchived: false, version: expect.any(String) }));
       expect(await listAll(store, prefix)).toEqual(expected);
-      for (const afterKey of ['a/1/', 'a/10/x', 'z'])
+      for (const afterKey of [...keys, 'a/', 'a/0/x', 'a/1/', 'a0', 'b/', 'z'])
         expect(await listAll(store, prefix, afterKey)).toEqual(expected.filter(({ key }) => key > afterKey));
     }
   },

@@ -56,16 +56,18 @@ export class GuardedStore implements ObjectStore {
     return this.#request(`read ${key}`, (signal) => this.#backend.get(validKey(key), range, signal));
   }
 
-  async *list(prefix: string, afterKey?: string): AsyncIterable<ListedObject> {
+  async *list(prefix: string, afterKey = ''): AsyncIterable<ListedObject> {
     // A prefix is valid if a key can start with it.
     validKey(`${prefix}_`);
+    // With any other start, SeaweedFS omits keys that have the prefix, and returns keys that lack it.
+    const startsInFolder = (prefix === '' || prefix.endsWith('/')) && afterKey.startsWith(prefix);
     let token: string | undefined;
     do {
       const page = await this.#request('list the objects', (signal) =>
-        this.#backend.list(prefix, token, signal, afterKey),
+        this.#backend.list(prefix, token, signal, startsInFolder ? afterKey : undefined),
       );
       // Other programs add entries such as the markers of folders, which no request could address.
-      yield* page.objects.filter(({ key }) => keyPattern.test(key));
+      yield* page.objects.filter(({ key }) => keyPattern.test(key) && key.startsWith(prefix) && key > afterKey);
       token = page.next;
     } while (token !== undefined);
   }

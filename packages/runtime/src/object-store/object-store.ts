@@ -17,7 +17,10 @@ export interface ObjectStore {
   put(key: string, body: Uint8Array | ObjectBody): Promise<void>;
   /** Returns bytes that belong to the caller. A range that extends beyond the object gives fewer bytes. */
   get(key: string, range?: ByteRange): Promise<Buffer>;
-  /** Yields the objects whose keys start with `prefix` and follow `afterKey`, in the order of their keys. */
+  /**
+   * Yields the objects whose keys start with `prefix` and follow `afterKey`, in the order of their keys. If `afterKey`
+   * names a folder, it needs its final slash, or SeaweedFS skips that folder.
+   */
   list(prefix: string, afterKey?: string): AsyncIterable<ListedObject>;
   /** Succeeds also if the object does not exist. */
   delete(key: string): Promise<void>;
