@@ -67,7 +67,8 @@ test('consumers and the checks of the backup share one limit on downloads', asyn
   consumer.assign([place]);
   await call('requestBackupPoint');
   downloaded = 0;
-  for (const endMs = sim.nowMs + 20_000; sim.nowMs < endMs; ) await sim.complete(consumer.poll(100));
-  expect(downloaded / 20).toBeGreaterThan(250);
-  expect(downloaded / 20).toBeLessThan(600);
+  for (const endMs = sim.nowMs + 80_000; sim.nowMs < endMs; ) await sim.complete(consumer.poll(100));
+  // The tiny pages that the checks read also take from the limit, but are not counted here.
+  expect(downloaded / 80).toBeGreaterThan(250);
+  expect(downloaded / 80).toBeLessThan(600);
 });
