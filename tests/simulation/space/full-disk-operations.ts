@@ -29,6 +29,7 @@ export class Workload {
   readonly partitions: readonly { topic: string; partition: number }[];
   /** The acknowledged records that must be readable, as `partition offset key`. */
   acknowledged: string[] = [];
+  hasRandomTiming = false;
   readonly #producer: Producer;
   #sentCount = 0;
 
@@ -130,11 +131,11 @@ export class Workload {
   }
 
   /** The remedy frees the space of the records, except what the reserves and retried records take. */
-  async expectFreed(remedy: () => Promise<unknown>): Promise<void> {
+  async expectFreed(remedy: () => Promise<unknown>, share = 0.6): Promise<void> {
     const { run, client, freeBytes } = this.hosts;
     const storedBytes = this.acknowledged.splice(0).length * padding.length;
     await remedy();
-    await this.until('the space is free', () => freeBytes() > 0.6 * storedBytes);
+    await this.until('the space is free', () => freeBytes() > share * storedBytes);
     await run(client.producer().send({ topic: 'other', value: padding }));
   }
 }
@@ -190,7 +191,10 @@ export const operations = {
   },
   deleteRecords(workload) {
     const targets = workload.partitions.map((each) => ({ ...each, beforeOffset: -1 }));
-    return workload.expectFreed(() => workload.hosts.run(workload.admin.deleteRecords(targets).orThrow()));
+    const remove = () => workload.hosts.run(workload.admin.deleteRecords(targets).orThrow());
+    // After one partition, a disk is no longer full. A retried record can then enter the segment of another partition
+    // and keep it, and a deleted segment stays for `file.delete.delay.ms`.
+    return workload.expectFreed(remove, workload.hasRandomTiming ? 0.5 / targets.length : undefined);
   },
   deleteTopic: (workload) =>
     workload.expectFreed(() => workload.hosts.run(workload.admin.deleteTopics([topic]).orThrow())),
