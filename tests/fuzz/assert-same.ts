@@ -8,6 +8,8 @@ export function assertSame(actual: unknown, expected: unknown): void {
 
 function textOf(value: unknown): string {
   return JSON.stringify(value, (_, part: unknown) => {
+    // A decoder returns a Buffer for a field that is present, and a plain array of bytes for one that is absent.
+    if (part instanceof Uint8Array) return Buffer.from(part).toJSON();
     if (typeof part === 'number' && !Number.isInteger(part)) return String(part);
     return typeof part === 'number' && !Number.isSafeInteger(part) ? 'large' : part;
   });
