@@ -11,9 +11,10 @@ describe('Z4, Z6, Z7 during crashes, power losses, broken links and suspended pr
     });
   }
 
-  for (const seed of testSeeds([1, 2])) {
+  for (const seed of testSeeds([1, 2, 707_023_091])) {
     test(`row 34: with membership changes, seed ${seed}`, async () => {
-      const report = await new Workload(1_000 + seed, 3, true).run(20_000);
+      // The faults can leave the cluster without a leader, and so without an attempt, for most of twenty seconds.
+      const report = await new Workload(1_000 + seed, 3, true).run(40_000);
       expect(report.acknowledged).toBeGreaterThan(50);
       expect(report.changes).toBeGreaterThan(0);
     });
