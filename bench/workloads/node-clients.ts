@@ -110,7 +110,11 @@ async function measure(
   try {
     await rateOf(children[0] as ChildProcess, { ...reading, role: 'producer' });
     return await Array.fromAsync(tasks, async (task) => {
-      const round = (): Promise<number[]> => Array.fromAsync(children, (child) => rateOf(child, task));
+      const round = async (): Promise<number[]> => {
+        const rates = await Array.fromAsync(children, (child) => rateOf(child, task));
+        console.error(`  ${task.role}, ${task.records} records: ${rates.map(Math.round).join(', ')} records/s`);
+        return rates;
+      };
       const [_warmUp, ...rounds] = await Array.fromAsync({ length: 1 + runs }, round);
       return children.map((_, i) => median(rounds.map((rates) => rates[i] as number)));
     });
