@@ -1,5 +1,5 @@
 import { errorCodes } from '@naru/kafka-protocol';
-import { brokerMethods, createRpc, groupMethods, type RpcChannel, RpcError } from '@naru/rpc';
+import { brokerMethods, createRpc, groupMethods, type RpcChannel, RpcError, verifyPeer } from '@naru/rpc';
 import { sleep } from '@naru/runtime';
 import type { Partition } from '../../../services/broker/src/replication/partition.ts';
 import { partitionOf } from '../../../services/broker/src/state-topics/key-partition.ts';
@@ -75,7 +75,15 @@ export class StaleReader {
     const channel = await rpc.connect({ host: broker, port: clientPort }, { timeoutMs });
     const isOfGroups = partition.topic === offsetsTopic;
     const answer = isOfGroups ? askOffsets(channel, this.#groupIn(partition)) : askEnd(channel, partition);
-    return answer.finally(() => channel.close());
+    try {
+      const errorCode = await answer;
+      // After an exchange of addresses, the name can lead to the successor.
+      if (errorCode === errorCodes.NONE)
+        await verifyPeer(channel, { kind: 'broker', nodeId: Number(broker.slice(1)) }, timeoutMs);
+      return errorCode;
+    } finally {
+      await channel.close();
+    }
   }
 
   /** The name of a group that this partition would store. */
