@@ -1,5 +1,5 @@
 import process from 'node:process';
-import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { type Clock, type Heap, heapShares } from '@naru/runtime';
 import { collectGarbage, stalledPeers } from '@naru/runtime/node';
 import { memoryLimit, readSystemFile, socketMeter } from './memory-limit.ts';
@@ -10,6 +10,8 @@ const mebibyte = 1_048_576;
 const ageMsMax = { filling: 300_000, tight: 30_000 };
 /** A filling heap is also measured after each such growth, so that an estimate that is too low is corrected in time. */
 const growthShare = 0.05;
+/** No admitted state and no round of the backup takes the heap above this share. */
+const exhaustedShare = 0.95;
 
 export class ProcessHeap implements Heap {
   readonly limitBytes = oldGenerationLimit();
@@ -19,6 +21,7 @@ export class ProcessHeap implements Heap {
   readonly #callbacks: (() => void)[] = [];
   #collectedMs = 0;
   #peakShare = 0;
+  #mayAbortEarly = true;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -34,6 +37,7 @@ export class ProcessHeap implements Heap {
   /** Called after each full garbage collection. */
   collected(): void {
     this.liveBytes = oldGenerationBytes();
+    this.#limitEarlyAbort();
     this.resident.collected();
     this.#collectedMs = this.#clock.monotonicMs();
     for (const callback of this.#callbacks) callback();
@@ -46,6 +50,15 @@ export class ProcessHeap implements Heap {
     if (share < heapShares.filling || !(isOld || share >= this.#peakShare + growthShare)) return;
     this.#peakShare = share;
     this.#collect();
+  }
+
+  /** From 80 % of the heap, V8 aborts after four collections in quick succession, but the budget uses that range. */
+  #limitEarlyAbort(): void {
+    const share = this.liveBytes / this.limitBytes;
+    const mayAbort = share < heapShares.spare || share > exhaustedShare;
+    if (mayAbort === this.#mayAbortEarly) return;
+    this.#mayAbortEarly = mayAbort;
+    setFlagsFromString(`--${mayAbort ? '' : 'no-'}detect-ineffective-gcs-near-heap-limit`);
   }
 
   #collect(): void {
