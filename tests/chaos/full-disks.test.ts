@@ -10,6 +10,7 @@ import { launcher, runTool } from '../harness/processes.ts';
 import { DiskImage, fileSystems } from './cluster/disk-image.ts';
 
 const mebibyte = 1_048_576;
+const valueBytes = 100_000;
 const timeout = 280_000;
 const patiently = { timeout: 60_000, interval: 200 };
 
@@ -48,7 +49,7 @@ async function createNodes(directory: string, disks: readonly DiskImage[]) {
 /** Sends until it is disposed of, or until the time limit of the test. */
 function flood(client: Client) {
   const producer = client.producer({ 'request.timeout.ms': 5_000, 'delivery.timeout.ms': 10_000 });
-  const value = new Uint8Array(100_000);
+  const value = new Uint8Array(valueBytes);
   const state = { acked: 0, endMs: performance.now() + timeout };
   const senders = Array.from({ length: 4 }, async (_, partition) => {
     while (performance.now() < state.endMs) {
@@ -123,10 +124,11 @@ test.for(fileSystems)(
 
       const [{ acked }, expiredMs] = [state, performance.now()];
       await retain(3_000);
-      await vi.waitUntil(() => disks.every(({ freeBytes }) => freeBytes > 2 * minFreeBytes), patiently);
       await orders.send({ topic: 'orders', value: `order ${round + 1}` });
       await vi.waitUntil(() => state.acked > acked, patiently);
       await annotate(`writes resumed ${Math.round(performance.now() - expiredMs)} ms after the records had expired`);
+      // The producer takes the freed space at once, so the disks need not all have it at the same time.
+      await vi.waitUntil(() => (state.acked - acked) * valueBytes > 2 * minFreeBytes, patiently);
       await vi.waitFor(async () => {
         const topics = await admin.describeTopics(['clicks', 'orders', '__consumer_offsets']).orThrow();
         expect(

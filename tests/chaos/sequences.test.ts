@@ -81,7 +81,8 @@ async function create(count: number): Promise<void> {
     .admin()
     .createTopics([{ name: 't', assignments: [[1, 2, 3]], configs: { 'segment.bytes': 1_048_576 } }])
     .orThrow();
-  await using producer = client.producer();
+  // Small requests fill the first segment, in which the tests place their damage.
+  await using producer = client.producer({ 'max.request.size': 262_144 });
   await producer.sendMany(numbers(count).map((n) => ({ ...partition, value: `${n}`.padEnd(1_000) })));
   await untilState(1, 3);
 }

@@ -80,7 +80,9 @@ export class ShimControl {
 
   /** Makes one byte of a file unreadable. A file that replaces it is not affected. */
   spoilSector(path: string, how: 'fails' | 'hangs'): void {
-    this.#write(3, statSync(path).ino, how === 'hangs' ? 1 : 0);
+    const { ino, size } = statSync(path);
+    if (size <= 500_000) throw new Error(`${path} has ${size} bytes, and ends before the unreadable byte`);
+    this.#write(3, ino, how === 'hangs' ? 1 : 0);
   }
 
   /** Resets syncs, reads and clock to normal. */
