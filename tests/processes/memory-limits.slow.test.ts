@@ -35,8 +35,8 @@ beforeEach(async ({ skip }) => {
 }, patience.timeout);
 
 test.for([
-  { name: 'a broker', brokerMiB: 1_024, coordinatorsMiB: [256], requestMiB: 90 },
-  { name: 'a server', brokerMiB: 512, coordinatorsMiB: [], requestMiB: 16 },
+  { name: 'a broker', brokerMiB: 1_024, coordinatorsMiB: [256], requestMiB: 90, repeats: 0 },
+  { name: 'a server', brokerMiB: 512, coordinatorsMiB: [], requestMiB: 16, repeats: 6 },
 ])('$name in $brokerMiB MiB survives a full heap with full buffers', { timeout }, async (limits) => {
   await using cluster = await LimitedCluster.prepare(limits);
   await cluster.start();
@@ -46,7 +46,10 @@ test.for([
   const diagnosis = () => Promise.all([doctor(cluster), load.addGroup().catch(() => {})]).then(([text]) => text);
   await expect.poll(diagnosis, patience).toMatch(/lack of memory.*groups and their offsets/);
   cluster.endStep(`${groupsCount} groups`);
-  await Promise.all([load.fillBuffers(limits.requestMiB), doctor(cluster)]);
+  // Below 1 GiB, large requests leave no room for a tool in the same container.
+  await Promise.all([load.fillBuffers(limits.requestMiB), limits.brokerMiB >= 1_024 && doctor(cluster)]);
+  // What the allocator keeps of earlier requests must not exclude later ones.
+  for (let i = 0; i < limits.repeats; i++) await load.fillBuffers(limits.requestMiB);
   cluster.endStep('full buffers');
   await cluster.broker.kill();
   await cluster.start();

@@ -40,6 +40,7 @@ test('a lack of room ends with its cause, although the memory stays resident', (
   Object.assign(state, { buffers: 0, garbage: 850 });
   expect(resident.makeRoom(50 * mebibyte, false)).toBe(true);
   expect(resident.neededBytes).toBeLessThan(128 * mebibyte);
+  expect(resident.describe()).toContain('its allocator keeps 829 MiB more');
 });
 
 test('socket buffers refuse nothing and close nobody while the container stays below 90 %', async () => {

@@ -142,7 +142,9 @@ export class ProcessResident implements ResidentMemory {
     const sizes = [neededBytes(this.#live) + socketBytes, this.limitBytes, heapBytes, bufferBytes, socketBytes];
     const [needed, limit, heap, buffers, sockets] = sizes.map((bytes) => `${Math.round(bytes / mebibyte)} MiB`);
     const parts = `heap ${heap}, buffers ${buffers}${socketBytes >= mebibyte ? `, sockets ${sockets}` : ''}`;
-    return `the process needs ${needed} of the ${limit} of its container or host (${parts})`;
+    const keptMiB = Math.round((this.#live.anonymousBytes - neededBytes(this.#live)) / mebibyte);
+    const kept = keptMiB > 0 ? `, and its allocator keeps ${keptMiB} MiB more` : '';
+    return `the process needs ${needed} of the ${limit} of its container or host (${parts})${kept}`;
   }
 }
 

@@ -16,10 +16,13 @@ export async function launch(...command) {
   const heap = heapVariables(env);
   Object.assign(env, heap);
   env.NODE_OPTIONS = `--max-semi-space-size=8 ${env.NODE_OPTIONS ?? ''}`.trim();
+  // glibc otherwise keeps freed buffers, with which a small broker can lack the room for large requests.
+  const isSmall = ['broker', 'server'].includes(argv[1]) && (process.constrainedMemory() || Infinity) < 2 ** 30;
+  if (isSmall) env.MALLOC_MMAP_THRESHOLD_ ||= '131072';
   env.NODE_COMPILE_CACHE ||= compileCache();
   if (!isWindows) process.execve?.(node, [node, ...argv], env);
-  // A heap limit applies only to a new process, and the stop commands find a node by its command line.
-  if (node !== process.execPath || heap !== undefined || ['broker', 'coordinator'].includes(argv[1])) {
+  // These limits apply only to a new process, and the stop commands find a node by its command line.
+  if (node !== process.execPath || heap !== undefined || isSmall || ['broker', 'coordinator'].includes(argv[1])) {
     runChild(node, argv);
   } else {
     process.argv = [node, ...argv];

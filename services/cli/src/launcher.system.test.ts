@@ -16,6 +16,7 @@ writeFileSync(
   const limit = (NARU_HEAP_OPTION || process.env.NARU_HEAP_PERCENT) && require('node:v8').getHeapStatistics().heap_size_limit;
   process.on('SIGTERM', () => process.exit(7));
   console.log(process.argv.slice(1), NODE_OPTIONS, NODE_COMPILE_CACHE, NARU_HEAP_OPTION, limit);
+  if (process.argv.includes('allocator')) console.error(process.env.MALLOC_MMAP_THRESHOLD_ ?? 'default');
   if (process.argv.includes('wait')) setTimeout(() => {}, 100_000);`,
 );
 afterAll(() => rmSync(cwd, { recursive: true }));
@@ -55,9 +56,9 @@ test("a shell can also run npm's command", () => {
   expect(String(execFileSync('sh', ['services/cli/bin/kafka-topics.mjs', '--list'], { cwd }))).toContain('--list');
 });
 
-describe('the heap of a systemd unit', () => {
+describe('the memory of a systemd unit', () => {
   /** Runs the script with the variables of a unit, on a Node that sees the given memory in MiB. */
-  function start(unit: string, host: number, limit: number, variables: object) {
+  function start(unit: string, host: number, limit: number, variables: object, command = 'bin/naru') {
     const text = readFileSync(join(import.meta.dirname, `../../../deploy/systemd/naru-${unit}.service`), 'utf8');
     const memory = `require('os').totalmem = () => ${host} * 2 ** 20; process.constrainedMemory = () => ${limit} * 2 ** 20`;
     mkdirSync(join(cwd, 'host'), { recursive: true });
@@ -67,7 +68,8 @@ describe('the heap of a systemd unit', () => {
     });
     const ofUnit = Object.fromEntries([...text.matchAll(/^Environment=(\w+)=(.*)/gm)].map((line) => line.slice(1)));
     const env = { ...ofUnit, NODE_COMPILE_CACHE: '', PATH: `${cwd}/host:${process.env.PATH}`, ...variables };
-    return spawnSync('bin/naru', { cwd, env, encoding: 'utf8' });
+    const [program = '', ...argv] = command.split(' ');
+    return spawnSync(program, argv, { cwd, env, encoding: 'utf8' });
   }
 
   test.each([
@@ -82,6 +84,18 @@ describe('the heap of a systemd unit', () => {
   ])('%s on a host of %i MiB, limited to %i, with %j, has %i MiB', (unit, host, limit, variables, heap) => {
     const youngMebibytes = 24;
     expect(start(unit, host, limit, variables).stdout).toContain(` ${(heap + youngMebibytes) * 2 ** 20}\n`);
+  });
+
+  test.each([
+    ['broker', 512, {}, '131072'],
+    ['server', 1_023, {}, '131072'],
+    ['broker', 512, { MALLOC_MMAP_THRESHOLD_: '9000000' }, '9000000'],
+    ['broker', 1_024, {}, 'default'],
+    ['broker', 0, {}, 'default'],
+    ['coordinator', 512, {}, 'default'],
+  ])('the allocator of a %s in %i MiB, with %j, has the threshold %s', (kind, limit, variables, threshold) => {
+    for (const launcher of ['bin/naru', 'node services/cli/bin/naru.mjs'])
+      expect(start('broker@', 16_000, limit, variables, `${launcher} ${kind} allocator`).stderr).toBe(`${threshold}\n`);
   });
 
   test('an invalid share is refused', () => {
