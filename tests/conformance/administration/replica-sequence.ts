@@ -1,4 +1,4 @@
-import { apis } from '@naru/kafka-protocol';
+import { apis, errorCodes } from '@naru/kafka-protocol';
 import { BatchBuilder } from '@naru/record';
 import { Choices } from './choices.ts';
 import type { Target } from './connection.ts';
@@ -206,6 +206,13 @@ export class ReplicaSequence {
     const partitions = partitionIndexes.map((partitionIndex) => ({ partitionIndex, timestamp: -1 }));
     for (const broker of session.brokers) {
       const request = { isolationLevel: this.#choose.nextInt(2), topics: [{ name, partitions }] };
+      // A new leader learns its high watermark only from the next fetches of its followers.
+      await session.until(
+        apis.listOffsets,
+        request,
+        ({ topics }) => topics[0]!.partitions.every(({ errorCode }) => errorCode !== errorCodes.OFFSET_NOT_AVAILABLE),
+        broker,
+      );
       await session.send(apis.listOffsets, request, { broker });
       await session.send(apis.describeProducers, { topics: [{ name, partitionIndexes }] }, { broker });
       await session.send(apis.describeLogDirs, { topics: [{ topic: name, partitions: partitionIndexes }] }, { broker });
