@@ -55,7 +55,9 @@ export class ProcessHeap implements Heap {
   /** From 80 % of the heap, V8 aborts after four collections in quick succession, but the budget uses that range. */
   #limitEarlyAbort(): void {
     const share = this.liveBytes / this.limitBytes;
-    const mayAbort = share < heapShares.spare || share > exhaustedShare;
+    // Only a budget follows the collections. Without one, nothing frees the heap but a restart.
+    const hasBudget = this.#callbacks.length > 0;
+    const mayAbort = !hasBudget || share < heapShares.spare || share > exhaustedShare;
     if (mayAbort === this.#mayAbortEarly) return;
     this.#mayAbortEarly = mayAbort;
     setFlagsFromString(`--${mayAbort ? '' : 'no-'}detect-ineffective-gcs-near-heap-limit`);
