@@ -194,9 +194,8 @@ export class BackupStore {
   }
 
   async *listSizes(prefix: string, afterKey: string): AsyncGenerator<ListedObject> {
-    const after = this.#keyOf(afterKey);
-    for await (const listed of this.#store.list(this.#keyOf(prefix), afterKey ? after : undefined))
-      if (listed.key > after) yield { ...listed, key: listed.key.slice(this.id.length + 1) };
+    for await (const listed of this.#store.list(this.#keyOf(prefix), afterKey ? this.#keyOf(afterKey) : undefined))
+      yield { ...listed, key: listed.key.slice(this.id.length + 1) };
   }
 
   #keyOf(relative: string): string {

@@ -35,8 +35,8 @@ export class SavedHistory {
         return count(range ? bytes.subarray(range.start, range.start + range.length) : bytes);
       },
       delete: async (key) => void objects.delete(key),
-      list: async function* (prefix) {
-        for (const key of [...objects.keys()].filter((each) => each.startsWith(prefix)).sort())
+      list: async function* (prefix, afterKey = '') {
+        for (const key of [...objects.keys()].filter((each) => each.startsWith(prefix) && each > afterKey).sort())
           yield { key, size: 0, isArchived: false };
       },
     };

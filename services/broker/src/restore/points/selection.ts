@@ -165,7 +165,7 @@ function noticingExpiry(store: ObjectStore, backupId: string, name: string): Obj
     get,
     prepare: () => store.prepare(),
     put: (key, bytes) => store.put(key, bytes),
-    list: (prefix) => store.list(prefix),
+    list: (prefix, afterKey) => store.list(prefix, afterKey),
     delete: (key) => store.delete(key),
     close: () => store.close(),
   };
