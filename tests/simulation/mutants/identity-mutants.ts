@@ -67,6 +67,27 @@ export const identityMutants: readonly Mutant[] = [
       'this.hasProofs = content?.hasProofs;',
     ],
   ]),
+  ...mutantsOf('row 98', 'tests/simulation/storage/unproven-segments.test.ts', [
+    [
+      'elect-an-unproven-segment',
+      'controller/core/log-comparison.ts',
+      'if (best?.end === undefined || each.provenEnd === undefined) return false;',
+      'if (true) return false;',
+    ],
+    [
+      'truncate-an-unproven-segment',
+      'replication/removal/end-gate.ts',
+      'if (log.unprovenFrom !== undefined && request.to < log.logEndOffset) {',
+      'if (false) {',
+    ],
+    [
+      'forget-a-provisional-proof',
+      'log/files/file-proofs.ts',
+      'proofs.#mayHaveProvisional ||= Number(epoch) === provisionalEpoch;',
+      '',
+    ],
+    ['keep-a-provisional-proof', 'replication/partition-follower.ts', 'this.#log.acceptSegments();', ''],
+  ]),
   ...mutantsOf('row 99', 'tests/simulation/storage/differing-replicas.test.ts', [
     [
       'rejoin-without-a-comparison',

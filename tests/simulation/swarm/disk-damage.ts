@@ -66,11 +66,7 @@ function drawDamage({ random, atlas }: Scene, victim: string, before: DiskImage,
     const kind = pick(target.kinds, random);
     const image = damaged(before, target, kind, atlas.backupsOf(victim));
     const changed = changedPaths(before, image);
-    const isForeign = kind === 'foreign';
-    if (changed.length === 0 || !changed.every(isAllowed)) continue;
-    if (atlas.adoptsForeignSegment(image, changed, isForeign)) continue;
-    if (isForeign) for (const path of changed) atlas.foreign.add(path);
-    return { image, changed, text: `${target.name} ${kind}` };
+    if (changed.length > 0 && changed.every(isAllowed)) return { image, changed, text: `${target.name} ${kind}` };
   }
   return undefined;
 }

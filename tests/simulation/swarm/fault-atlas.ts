@@ -20,8 +20,6 @@ export class FaultAtlas {
   readonly victim: number;
   /** Paths of the files that were damaged so far. */
   readonly damaged = new Set<string>();
-  /** Those of them that were replaced by a file of another log. */
-  readonly foreign = new Set<string>();
   /** A data directory of the victim is unmounted, so its files are not at their paths. */
   isUnmounted = false;
   readonly #backups = new Map<string, Backups>();
@@ -41,16 +39,6 @@ export class FaultAtlas {
     return (topic === undefined ? world.control.topics : [topic]).every(
       (name) => world.topicParameters(name).minInSync >= 2,
     );
-  }
-
-  /**
-   * Whether a damage leaves a foreign segment in the place of an empty one whose proof is gone. That is how an operator
-   * puts a segment back, so the broker accepts it, and the fault model excludes it.
-   */
-  adoptsForeignSegment(image: DiskImage, changed: readonly string[], isForeign: boolean): boolean {
-    const lostProofs = [...this.damaged, ...changed].filter((path) => path.endsWith('.proof.tmp') && !image.has(path));
-    const segments = [...this.foreign, ...(isForeign ? changed : [])].filter((path) => path.endsWith('.log'));
-    return segments.some((path) => image.has(path) && lostProofs.some((proof) => proof.startsWith(path)));
   }
 
   /** Copies the disk of a node, so that a later fault can restore older files. */

@@ -3,6 +3,7 @@ import { forEachConcurrently } from './concurrently.ts';
 import { checksumSuffix } from './files/checksum-mark.ts';
 import { damageMarkFile, writeDamageMark } from './files/damage-mark.ts';
 import { type EpochStart, epochMarkOf } from './files/epoch-marks.ts';
+import { isProofFile } from './files/file-proofs.ts';
 import {
   classifyName,
   incomingMarkFile,
@@ -64,7 +65,9 @@ export async function loadLogs(
     pending.push({ topic, partition, topicId, config: options.defaultConfig });
   }
   const { hadProofs } = directory;
-  const adoptsFiles = hadProofs ? undefined : hadProofs === false ? 'unproven' : 'all';
+  // A directory with neither a manifest nor a proof comes from an early release.
+  const hasLostManifest = hadProofs === false && [...listings.values()].some((files) => files.some(isProofFile));
+  const adoptsFiles = hadProofs ? undefined : hasLostManifest ? 'unproven' : 'all';
   await forEachConcurrently(pending, async (wanted) => {
     const files = listings.get(partitionDirectoryName(wanted.topic, wanted.partition));
     await registry.open(directory, wanted, { isNew: false, files, adoptsFiles, journal: directory.journal });

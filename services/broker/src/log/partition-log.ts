@@ -293,6 +293,16 @@ export class PartitionLog {
     return !this.#proofs.isDirty;
   }
 
+  /** The base offset of the first segment that recovery has found without its proof (row 98). */
+  get unprovenFrom(): number | undefined {
+    return this.#proofs.firstUnproven(this.#segments)?.baseOffset;
+  }
+
+  /** Called when this log leads, or matches that of a leader. Durable after the next sync. */
+  acceptSegments(): void {
+    this.#proofs.acceptSegments();
+  }
+
   /** Whether the partition directory has the marker file of a lease. */
   get hasJournalMark(): boolean {
     return this.#journal.hasMark;

@@ -20,10 +20,9 @@ function logEndsOf(count: number) {
 
 describe('the log ends in a registration', () => {
   test('are read as they were written', () => {
-    const end = fc.record(
-      { leaderEpoch: fc.integer({ min: -1 }), endOffset: fc.maxSafeNat() },
-      { noNullPrototype: true },
-    );
+    const numbers = { leaderEpoch: fc.integer({ min: -1 }), endOffset: fc.maxSafeNat() };
+    const proven = fc.record(numbers, { noNullPrototype: true });
+    const end = fc.oneof(proven, fc.record({ ...numbers, proven }, { noNullPrototype: true }));
     const logEnds = fc.map(fc.stringMatching(/^[\w-]{22}$/), fc.map(fc.nat(), end));
     fc.assert(fc.property(logEnds, (ends) => void expect(published({ logEnds: ends }).logEnds).toEqual(ends)));
   });

@@ -1,7 +1,7 @@
 import { type Endpoint, formatEndpointUri, parseEndpointUri, securityProtocols } from './endpoint.ts';
 import { decodeFeatures, encodeFeatures, type FeatureLevels } from './features.ts';
 import { decodeImpairments, encodeImpairments, type Impairments } from './impairments.ts';
-import { decodeLogEnds, encodeLogEnds, type LogEnds } from './log-ends.ts';
+import { decodeLogEnds, encodeLogEnds, encodeProvenEnds, type LogEnds } from './log-ends.ts';
 import { decodeReplicaList, encodeReplicaList } from './replica-list.ts';
 import { decodeSlowReports, encodeSlowReports, type SlowReport } from './slow-reports.ts';
 import { encodeJson, textLengthMax, ZnodeDecodeError, ZnodeFields } from './znode-fields.ts';
@@ -106,6 +106,7 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
     restarts_soon: broker.restartsSoon || undefined,
     ...encodeFeatures(broker.features),
     log_ends: broker.logEnds && encodeLogEnds(broker.logEnds),
+    proven_ends: broker.logEnds && encodeProvenEnds(broker.logEnds),
     log_ends_zxid: broker.logEndsZxid,
     first_epoch: broker.firstEpoch,
     ignores_case: broker.ignoresCase || undefined,
@@ -119,6 +120,7 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
 export function decodeBroker(path: string, data: Uint8Array): BrokerRegistration {
   const fields = ZnodeFields.parse(path, data);
   fields.version(brokerVersion);
+  const provenEnds = fields.has('proven_ends') ? fields.object('proven_ends') : undefined;
   return {
     endpoints: endpointsIn(fields),
     rack: fields.optionalText('rack'),
@@ -131,7 +133,7 @@ export function decodeBroker(path: string, data: Uint8Array): BrokerRegistration
     ...(fields.has('slow') && { slowReports: decodeSlowReports(fields) }),
     ...(fields.flag('restarts_soon') && { restartsSoon: true }),
     features: decodeFeatures(fields),
-    ...(fields.has('log_ends') && { logEnds: decodeLogEnds(fields.object('log_ends')) }),
+    ...(fields.has('log_ends') && { logEnds: decodeLogEnds(fields.object('log_ends'), provenEnds) }),
     ...(fields.has('log_ends_zxid') && { logEndsZxid: fields.integer('log_ends_zxid', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.has('first_epoch') && { firstEpoch: fields.integer('first_epoch', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.flag('ignores_case') && { ignoresCase: true }),

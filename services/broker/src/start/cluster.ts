@@ -142,10 +142,12 @@ export function prepareMembership(context: BrokerContext, identity: ClusterIdent
 
 function logEndsOf(logs: Iterable<PartitionLog>): LogEnds {
   const ends = new Map<string, Map<number, LogEnd>>();
-  for (const { topicId, partition, logEndOffset: endOffset, leaderEpochs } of logs) {
+  for (const { topicId, partition, logEndOffset: endOffset, leaderEpochs, unprovenFrom } of logs) {
     if (endOffset === 0) continue;
     const partitions = ends.get(topicId) ?? new Map<number, LogEnd>();
-    ends.set(topicId, partitions.set(partition, { leaderEpoch: leaderEpochs.epochOf(endOffset - 1), endOffset }));
+    const endAt = (offset: number): LogEnd => ({ leaderEpoch: leaderEpochs.epochOf(offset - 1), endOffset: offset });
+    const end = unprovenFrom === undefined ? endAt(endOffset) : { ...endAt(endOffset), proven: endAt(unprovenFrom) };
+    ends.set(topicId, partitions.set(partition, end));
   }
   return ends;
 }

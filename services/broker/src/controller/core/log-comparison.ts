@@ -11,6 +11,8 @@ interface ReturnedMember {
   readonly end: LogEnd | undefined;
   /** The log is damaged after its recovery point. Only the part before the damage is compared. */
   readonly isDamaged: boolean;
+  /** See `LogEnd.proven`. */
+  readonly provenEnd: LogEnd | undefined;
 }
 
 export interface LogComparison {
@@ -63,19 +65,22 @@ export function compareLogs(image: MetadataImage, compared: ComparedPartition): 
     if (broker === undefined) absent.push(brokerId);
     else if (broker.epoch >= brokerEpoch && broker.directoryId === directory.directoryId) {
       const member = { brokerId, brokerEpoch: broker.epoch };
-      const end = intactEnd ?? reportedEnd(broker, compared.topicId, compared.partition);
+      const whole = reportedEnd(broker, compared.topicId, compared.partition);
+      const end = intactEnd ?? whole;
       present.push({
         member,
         end: end && isOutdated(end, compared) ? emptyLogEnd : end,
         isDamaged: status === 'uncertain',
+        provenEnd: whole?.proven,
       });
     }
   }
   const { corrupt, witnesses } = findCorruptEpochs(image, compared, present);
-  const returned = present.filter(({ member }) => !corrupt.includes(member.brokerId));
+  const returned = withoutUnproven(present.filter(({ member }) => !corrupt.includes(member.brokerId)));
   absent.push(...witnesses.filter((id) => !absent.includes(id)));
   const neededCount = Math.min(Math.max(2, compared.minIsr), returned.length + absent.length);
-  return { best: mostRecent(returned), missingCount: Math.max(0, neededCount - returned.length), absent, corrupt };
+  const best = mostRecent(returned).map(({ member }) => member);
+  return { best, missingCount: Math.max(0, neededCount - returned.length), absent, corrupt };
 }
 
 /**
@@ -107,19 +112,34 @@ function findCorruptEpochs(
   return { corrupt: idsOf(ahead), witnesses };
 }
 
+/**
+ * A segment of another partition can make a log the most recent one (row 98). A log is therefore left out if only its
+ * segments without a proof make it win. Either its host is the faulty one, or a power failure has lost the proof, and
+ * these segments were never synced. A full disk can also prevent a proof, so a third member is awaited. Two such logs
+ * cannot both be faulty, and count like any others.
+ */
+function withoutUnproven(returned: readonly ReturnedMember[]): readonly ReturnedMember[] {
+  const [best] = mostRecent(returned.filter(({ provenEnd }) => provenEnd === undefined));
+  const doubted = returned.filter((each) => {
+    if (best?.end === undefined || each.provenEnd === undefined) return false;
+    return compare(each, best) > 0 && compareLogEnds(best.end, each.provenEnd) >= 0;
+  });
+  return doubted.length === 1 ? returned.filter((each) => each !== doubted[0]) : returned;
+}
+
 function isOutdated({ leaderEpoch }: LogEnd, { abandonedEpochs, firstEpoch = 0 }: ComparedPartition): boolean {
   if (leaderEpoch >= 0 && leaderEpoch < firstEpoch) return true;
   return isAbandoned(leaderEpoch, abandonedEpochs);
 }
 
-function mostRecent(returned: readonly ReturnedMember[]): readonly Member[] {
+function mostRecent(returned: readonly ReturnedMember[]): readonly ReturnedMember[] {
   let best: ReturnedMember[] = [];
   for (const each of returned) {
     const order = best[0] === undefined ? 1 : compare(each, best[0]);
     if (order > 0) best = [each];
     else if (order === 0) best.push(each);
   }
-  return best.map(({ member }) => member);
+  return best;
 }
 
 /**
@@ -128,5 +148,9 @@ function mostRecent(returned: readonly ReturnedMember[]): readonly Member[] {
  */
 function compare(a: ReturnedMember, b: ReturnedMember): number {
   if (a.end === undefined || b.end === undefined) return Number(a.end === undefined) - Number(b.end === undefined);
-  return compareLogEnds(a.end, b.end) || Number(b.isDamaged) - Number(a.isDamaged);
+  return (
+    compareLogEnds(a.end, b.end) ||
+    Number(b.isDamaged) - Number(a.isDamaged) ||
+    Number(a.provenEnd === undefined) - Number(b.provenEnd === undefined)
+  );
 }

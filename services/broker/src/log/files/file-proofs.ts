@@ -3,6 +3,7 @@ import { type Disk, isDiskError, isDiskShortage, LazyMap } from '@naru/runtime';
 import type { LeaderEpochs } from '../leader-epochs.ts';
 import type { EndOffset } from '../log-types.ts';
 import { logSuffix, type Segment, segmentName } from '../segment/segment.ts';
+import type { SegmentList } from '../segment/segment-list.ts';
 import { readIfExists } from './checkpoint-file.ts';
 import { MarkerFiles } from './marker-files.ts';
 
@@ -13,7 +14,7 @@ const derivedPattern = /^\d{20}\.(snapshot|txnindex)$/;
 interface Proof {
   /** The CRC-32C of a derived file, or the CRC of the first batch of a segment. */
   readonly checksum: number;
-  /** The leader epoch of the last batch that a derived file reflects, or -1. */
+  /** The leader epoch of the last batch that a derived file reflects, -1, or `provisionalEpoch`. */
   readonly epoch: number;
 }
 
@@ -22,8 +23,24 @@ const emptyProof: Proof = { epoch: -1, checksum: -1 };
 /** Earlier releases remove `.tmp` files when they open a log, so their appends cannot contradict this proof. */
 export const emptyProofSuffix = '.proof.tmp';
 
+/** Marks the proof that recovery has written for a segment without one. Earlier releases take it for a normal proof. */
+const provisionalEpoch = -2;
+
 function isEmptyProof({ checksum }: Proof): boolean {
   return checksum === emptyProof.checksum;
+}
+
+function isProvisional({ epoch }: Proof): boolean {
+  return epoch === provisionalEpoch;
+}
+
+/** Such a proof gives way to the final proof of the segment's first batch. */
+function isTemporary(proof: Proof): boolean {
+  return isEmptyProof(proof) || isProvisional(proof);
+}
+
+export function isProofFile(name: string): boolean {
+  return markPattern.test(name);
 }
 
 function fileOf({ baseOffset }: Segment): string {
@@ -58,7 +75,8 @@ export interface FileProofsOptions {
  *
  * A derived file without its proof is rebuilt. A segment that contradicts its proof is damage, but one without a proof
  * is accepted, so that the loss of a marker file costs no record. An empty segment therefore has a proof too. Its first
- * append adds the proof of the batch, and the sync that makes the batch durable leaves only that proof.
+ * append adds the proof of the batch, and the sync that makes the batch durable leaves only that proof. A segment that
+ * recovery finds without a proof gets a provisional one, until the log has led or has matched that of a leader.
  *
  * The methods that use the disk throw `DiskError`.
  */
@@ -71,10 +89,13 @@ export class FileProofs extends MarkerFiles {
   /** The names of the marker files that do not exist yet. */
   #unwritten: string[] = [];
   #needsSettling = false;
+  readonly #adoptsAll: boolean;
+  #mayHaveProvisional = false;
 
   private constructor(options: FileProofsOptions) {
     super(options.disk, options.directory);
     this.#logId = crc32c(Buffer.from(`${options.topicId}:${options.partition}`));
+    this.#adoptsAll = options.adoptsFiles === 'all';
   }
 
   /** Removes the marker files of other logs, and those whose file is gone. */
@@ -85,6 +106,7 @@ export class FileProofs extends MarkerFiles {
     for (const name of names) {
       const [, file, logId, epoch, checksum] = markPattern.exec(name) ?? [];
       if (file === undefined) continue;
+      proofs.#mayHaveProvisional ||= Number(epoch) === provisionalEpoch;
       if (options.adoptsFiles === 'all' || Number(logId) !== proofs.#logId || !present.has(file)) obsolete.push(name);
       else proofs.#proofs.set(file, [...proofs.#of(file), { epoch: Number(epoch), checksum: Number(checksum) }]);
     }
@@ -144,6 +166,34 @@ export class FileProofs extends MarkerFiles {
     else if (this.isProvenEmpty(segment) && !this.#addNow(file, proof)) this.#unwritten.push(this.#markOf(file, proof));
   }
 
+  /** Like `noteStart`, for a batch that recovery has found. */
+  adoptStart(segment: Segment, batchCrc: number): void {
+    if (this.#adoptsAll || this.#of(fileOf(segment)).length > 0) this.noteStart(segment, batchCrc);
+    else {
+      this.#add(fileOf(segment), { epoch: provisionalEpoch, checksum: batchCrc >>> 0 });
+      this.#mayHaveProvisional = true;
+    }
+  }
+
+  /** The first segment that has only a provisional proof, and may therefore belong to another log. */
+  firstUnproven(segments: SegmentList): Segment | undefined {
+    if (!this.#mayHaveProvisional) return undefined;
+    return segments.snapshot().find((segment) => this.#proofs.get(fileOf(segment))?.every(isProvisional));
+  }
+
+  /** Makes the provisional proofs final. Durable after `settle` and a sync of the directory. */
+  acceptSegments(): void {
+    if (!this.#mayHaveProvisional) return;
+    this.#mayHaveProvisional = false;
+    for (const [file, ofFile] of [...this.#proofs]) {
+      if (!ofFile.every(isProvisional)) continue;
+      const final = ofFile.map((proof) => ({ ...proof, epoch: -1 }));
+      this.#proofs.set(file, [...ofFile, ...final]);
+      this.#unwritten.push(...final.map((proof) => this.#markOf(file, proof)));
+      this.#needsSettling = true;
+    }
+  }
+
   /** Records that a segment is empty, if it is. In a damaged log, a segment may only appear to be empty. */
   noteIfEmpty(segment: Segment): void {
     if (segment.isEmpty && !this.#of(fileOf(segment)).some(isEmptyProof)) this.#addNow(fileOf(segment), emptyProof);
@@ -175,14 +225,14 @@ export class FileProofs extends MarkerFiles {
     return this.#needsSettling;
   }
 
-  /** Withdraws the proof that a segment is empty from each segment that has received a batch. */
+  /** Withdraws the temporary proofs of each segment that has a final one. */
   async settle(): Promise<void> {
     const { disk } = this;
     this.#needsSettling = false;
     for (const [file, proofs] of [...this.#proofs]) {
-      const start = proofs.find((proof) => !isEmptyProof(proof));
+      const start = proofs.find((proof) => !isTemporary(proof));
       if (start === undefined) continue;
-      for (const name of this.#withdraw(file, isEmptyProof)) {
+      for (const name of this.#withdraw(file, isTemporary)) {
         try {
           // A rename is atomic, so a power failure leaves at least one of the two proofs.
           await disk.rename(this.pathOf(name), this.pathOf(this.#markOf(file, start)));

@@ -75,7 +75,7 @@ export async function findForeignStart(
     const end = Math.min(first.sizeBytes, sizeBytes);
     const { position } = await scanBatches(file, { position: 0, offset, end, mayHaveGaps }, () => undefined);
     if (position === 0) return undefined;
-    proofs.noteStart(segment, first.crc);
+    proofs.adoptStart(segment, first.crc);
     const reason = 'the segment belongs to another log or history; if it is the right file, delete its .proof file';
     return proofs.isStartOf(segment, first.crc) ? undefined : { offset, position: 0, reason };
   });

@@ -219,6 +219,6 @@ export class ReplicaComparison {
 }
 
 /** The damage names no segment, because all files that were derived from the wrong batches must be replaced too. */
-function condemn(log: PartitionLog, { reason }: Dispute): void {
+export function condemn(log: PartitionLog, { reason }: Dispute): void {
   log.reportDamage({ offset: log.logEndOffset, file: log.directory, position: 0, reason: `the log ${reason}` });
 }

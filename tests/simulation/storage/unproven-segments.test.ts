@@ -1,0 +1,102 @@
+// Row 98: one host has a segment of another partition, and has lost the proof that would expose it.
+import { describe, expect, test } from 'vitest';
+import { Operator } from '../coordinators/operator.ts';
+import { replicaBytes } from '../workload.ts';
+
+const [own, other] = ['/data/t-0/', '/data/t-1/'];
+const segment = '00000000000000000000.log';
+const everything = /^\/data\/t-0\/(?!.*topicid)/;
+/** The files that the host loses, and those that it takes from the other partition. */
+const mistakes = {
+  'a segment without its proof': { lost: /t-0\/.*\.proof/, copied: segment },
+  'a segment without epochs': { lost: /t-0\/.*(?:\.proof|epoch)/, copied: segment },
+  'a segment alone': { lost: everything, copied: segment },
+  'a whole directory': { lost: everything, copied: '' },
+  'a directory without the manifest': { lost: /log-manifest|^\/data\/t-0\/./, copied: '' },
+  'only a lost proof': { lost: /t-0\/.*\.proof/, copied: 'nothing' },
+};
+const usual = { ownCount: 3, foreignCount: 6, mistake: 'a segment alone', stop: 'killed', victim: 1 };
+
+/** Stops all brokers, and damages the victim. The other partition has records of a later epoch. */
+async function stopAndDamage(changes: Partial<typeof usual>) {
+  const { ownCount, foreignCount, mistake, stop, victim } = { ...usual, ...changes };
+  const operator = await Operator.start(1, { 'min.insync.replicas': 2 }, 1);
+  const { cluster } = operator;
+  const { sim, brokerIds } = cluster;
+  await operator.create('t', [[...brokerIds], [...brokerIds]]);
+  const values = Array.from({ length: ownCount }, (_, i) => `own ${i}`);
+  for (const value of values) await operator.send('t', value);
+  await sim.complete(cluster.closeBroker(1));
+  cluster.crashBroker(1);
+  await cluster.restartBroker(1);
+  await sim.runFor(5_000);
+  for (let i = 0; i < foreignCount; i++) await operator.send('t', `foreign ${i}`, 1);
+  if (stop === 'stopped') await sim.complete(Promise.all(brokerIds.map((id) => cluster.closeBroker(id))));
+  for (const id of brokerIds) cluster.crashBroker(id);
+  const { disk } = cluster.node(`b${victim}`);
+  const { lost, copied } = mistakes[mistake as keyof typeof mistakes];
+  const image = new Map([...disk.image()].filter(([path]) => !lost.test(path)));
+  for (const [path, entry] of [...image])
+    if (path.startsWith(other + copied)) image.set(path.replace(other, own), entry);
+  disk.restore(image);
+  await sim.runFor(10_000);
+  const start = async (...ids: number[]) => {
+    for (const id of ids) await cluster.restartBroker(id).then(() => sim.runFor(2_000));
+  };
+  const expectOwnRecords = async (replicasCount = 3) => {
+    await operator.send('t', 'next');
+    await sim.runFor(10_000);
+    expect(await operator.read('t')).toEqual([...values, 'next']);
+    expect(cluster.isrOf('t', 0)).toHaveLength(replicasCount);
+    expect(new Set((await sim.complete(replicaBytes(cluster, 't', 0))).values()).size).toBe(1);
+    expect(cluster.failures).toEqual([]);
+  };
+  const filesOf = (id: number) => [...cluster.node(`b${id}`).disk.image().keys()];
+  return { cluster, start, expectOwnRecords, filesOf };
+}
+
+describe('row 98: a foreign segment without a proof replaces no records', () => {
+  const cases = Object.keys(mistakes).flatMap((mistake) => [
+    ...['stopped', 'killed'].flatMap((stop) => [0, 3].map((ownCount) => ({ mistake, stop, ownCount, victim: 1 }))),
+    { mistake, foreignCount: 1, victim: 2 },
+  ]);
+
+  test.each(cases)('after %j', async (changes) => {
+    const { start, expectOwnRecords } = await stopAndDamage(changes);
+    await start(...new Set([changes.victim, 1, 2, 3]));
+    await expectOwnRecords();
+  });
+
+  test('if its broker restarts again before the election', async () => {
+    const { cluster, start, expectOwnRecords } = await stopAndDamage({});
+    await start(1);
+    cluster.crashBroker(1);
+    await start(1, 2, 3);
+    await expectOwnRecords();
+  });
+
+  test('if its broker starts last', async () => {
+    const { start, expectOwnRecords } = await stopAndDamage({ mistake: 'a whole directory' });
+    await start(2, 3, 1);
+    await expectOwnRecords();
+  });
+
+  test('the wait for the third broker names it, and ends', async () => {
+    const { cluster, start, expectOwnRecords } = await stopAndDamage({});
+    await start(1, 2);
+    expect(await cluster.untilCondition(1, 'partitions-without-leader')).toMatch('t-0 (waits for broker 3');
+    await cluster.sim.runFor(30_000);
+    await expectOwnRecords(2);
+  });
+});
+
+describe('row 98: a right segment without its proof', () => {
+  test('delays no election, and gets a final proof from a follower', async () => {
+    const { cluster, start, expectOwnRecords, filesOf } = await stopAndDamage({ mistake: 'only a lost proof' });
+    await start(1, 2);
+    expect(cluster.leaderOf('t', 0)).toBe(2);
+    await expectOwnRecords(2);
+    await cluster.sim.complete(cluster.closeBroker(1));
+    expect(filesOf(1).filter((path) => /stray|t-0\/.*log.*proof/.test(path))).toEqual([expect.stringMatching(/_-1_/)]);
+  });
+});
