@@ -1,5 +1,5 @@
 // Rows 98, 100 on real processes: files and requests that refer to another log.
-import { readdirSync, readFileSync, renameSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { apis } from '@naru/kafka-protocol';
@@ -115,6 +115,30 @@ test('the snapshot of a deleted topic exposes no aborted record', async () => {
   await lead(topic);
   await transaction.abort();
   expect(await readUntil(topic, 'plain29')).toEqual(named('plain', 30));
+});
+
+test('the directory of another partition replaces no records after a crash of all brokers', async () => {
+  const topic = 'mixed-up';
+  const brokers = [1, 2, 3];
+  const created = { name: topic, assignments: [brokers, brokers], configs: { 'min.insync.replicas': 2 } };
+  await cluster.client.admin().createTopics([created]).orThrow();
+  await using producer = cluster.client.producer();
+  const write = (partition: number, values: string[]) =>
+    producer.sendMany(values.map((value) => ({ topic, partition, value })));
+  await write(0, named('own', 3));
+  // The other partition gets records of a later epoch.
+  await stop('SIGTERM');
+  await lead(topic);
+  await write(1, named('foreign', 6));
+  const pids = brokers.map(pidOf) as number[];
+  for (const signal of ['SIGSTOP', 'SIGKILL']) for (const pid of pids) process.kill(pid, signal);
+  await expect.poll(() => brokers.filter(pidOf), patiently).toEqual([]);
+  rmSync(dataOf(`${topic}-0`), { recursive: true });
+  cpSync(dataOf(`${topic}-1`), dataOf(`${topic}-0`), { recursive: true });
+  for (const id of brokers) await cluster.local.supervisor.restart(`broker-${id}`);
+  await write(0, ['next']);
+  expect(await readUntil(topic, 'next')).toEqual([...named('own', 3), 'next']);
+  await expect.poll(async () => (await partitionsOf(cluster.client, topic))[0]?.isr, patiently).toHaveLength(3);
 });
 
 test('a broker deletes the log of a topic that was replaced while it was away', async () => {

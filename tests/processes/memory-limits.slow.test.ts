@@ -35,8 +35,8 @@ beforeEach(async ({ skip }) => {
 }, patience.timeout);
 
 test.for([
-  { name: 'a broker', brokerMiB: 1_024, coordinatorsMiB: [256], requestMiB: 90, repeats: 0 },
-  { name: 'a server', brokerMiB: 512, coordinatorsMiB: [], requestMiB: 16, repeats: 6 },
+  { name: 'a broker', brokerMiB: 1_024, coordinatorsMiB: [256], requestMiB: 90 },
+  { name: 'a server', brokerMiB: 512, coordinatorsMiB: [], requestMiB: 16 },
 ])('$name in $brokerMiB MiB survives a full heap with full buffers', { timeout }, async (limits) => {
   await using cluster = await LimitedCluster.prepare(limits);
   await cluster.start();
@@ -48,8 +48,9 @@ test.for([
   cluster.endStep(`${groupsCount} groups`);
   // Below 1 GiB, large requests leave no room for a tool in the same container.
   await Promise.all([load.fillBuffers(limits.requestMiB), limits.brokerMiB >= 1_024 && doctor(cluster)]);
-  // What the allocator keeps of earlier requests must not exclude later ones.
-  for (let i = 0; i < limits.repeats; i++) await load.fillBuffers(limits.requestMiB);
+  // The allocator may keep buffers of up to 32 MiB, which must not exclude later requests.
+  for (let i = 0; i < 6; i++) await load.fillBuffers(16);
+  await load.fillBuffers(limits.requestMiB);
   cluster.endStep('full buffers');
   await cluster.broker.kill();
   await cluster.start();
