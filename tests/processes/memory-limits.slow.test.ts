@@ -35,6 +35,7 @@ beforeEach(async ({ skip }) => {
 }, patience.timeout);
 
 test.for([
+  { name: 'a broker', brokerMiB: 2_048, coordinatorsMiB: [256], requestMiB: 90 },
   { name: 'a broker', brokerMiB: 1_024, coordinatorsMiB: [256], requestMiB: 90 },
   { name: 'a server', brokerMiB: 512, coordinatorsMiB: [], requestMiB: 16 },
 ])('$name in $brokerMiB MiB survives a full heap with full buffers', { timeout }, async (limits) => {

@@ -17,7 +17,7 @@ export async function launch(...command) {
   Object.assign(env, heap);
   env.NODE_OPTIONS = `--max-semi-space-size=8 ${env.NODE_OPTIONS ?? ''}`.trim();
   // glibc otherwise keeps freed buffers, with which a small broker can lack the room for large requests.
-  const isSmall = ['broker', 'server'].includes(argv[1]) && (process.constrainedMemory() || Infinity) < 2 ** 30;
+  const isSmall = ['broker', 'server'].includes(argv[1]) && (process.constrainedMemory() || Infinity) < 2 ** 31;
   if (isSmall) env.MALLOC_MMAP_THRESHOLD_ ||= '131072';
   env.NODE_COMPILE_CACHE ||= compileCache();
   if (!isWindows) process.execve?.(node, [node, ...argv], env);

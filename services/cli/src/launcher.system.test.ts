@@ -88,9 +88,9 @@ describe('the memory of a systemd unit', () => {
 
   test.each([
     ['broker', 512, {}, '131072'],
-    ['server', 1_023, {}, '131072'],
+    ['server', 2_047, {}, '131072'],
     ['broker', 512, { MALLOC_MMAP_THRESHOLD_: '9000000' }, '9000000'],
-    ['broker', 1_024, {}, 'default'],
+    ['broker', 2_048, {}, 'default'],
     ['broker', 0, {}, 'default'],
     ['coordinator', 512, {}, 'default'],
   ])('the allocator of a %s in %i MiB, with %j, has the threshold %s', (kind, limit, variables, threshold) => {
