@@ -10,10 +10,10 @@ const registration: BrokerRegistration = { ...identityOf(1), stopping: false, fe
 const published = (fields: Partial<BrokerRegistration>) =>
   decodeBroker(path, encodeBroker({ ...registration, ...fields }));
 
-function logEndsOf(count: number) {
+function logEndsOf(count: number, more = {}) {
   const ends = Array.from(
     { length: count },
-    (_, partition) => [partition, { leaderEpoch: 12, endOffset: 123_456_789 }] as const,
+    (_, partition) => [partition, { leaderEpoch: 12, endOffset: 123_456_789, ...more }] as const,
   );
   return new Map([[topicId, new Map(ends)]]);
 }
@@ -38,6 +38,11 @@ describe('the log ends in a registration', () => {
   test('fit for 50,000 partitions, and are left out when they would prevent the registration', () => {
     expect(published({ logEnds: logEndsOf(50_000) }).logEnds?.get(topicId)?.size).toBe(50_000);
     expect(published({ logEnds: logEndsOf(60_000) }).logEnds).toBeUndefined();
+  });
+
+  test('still fit when 50,000 logs have lost their proofs', () => {
+    const { logEnds } = published({ logEnds: logEndsOf(50_000, { proven: { leaderEpoch: -1, endOffset: 0 } }) });
+    expect(logEnds).toEqual(logEndsOf(50_000));
   });
 
   test('still fit when 20,000 logs are damaged', () => {

@@ -91,7 +91,7 @@ export function replicaKey(topicId: string, partition: number): string {
 
 export function encodeBroker(broker: BrokerRegistration): Uint8Array {
   const offline = [...broker.damaged].filter(([, { isOffline }]) => isOffline).map(([key]) => key);
-  const data = encodeJson({
+  const fields = {
     version: brokerVersion,
     ...locationFields(broker),
     host_id: broker.hostId,
@@ -112,9 +112,12 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
     ignores_case: broker.ignoresCase || undefined,
     waited: broker.hasWaited || undefined,
     refusals: broker.refusals?.size ? Object.fromEntries([...broker.refusals].slice(0, listedReplicasMax)) : undefined,
-  });
+  };
   // Drops the log end offsets if they do not fit, because a broker that cannot register serves nothing.
-  return data.length > znodeBytesMax && broker.logEnds ? encodeBroker({ ...broker, logEnds: undefined }) : data;
+  let data = encodeJson(fields);
+  if (data.length > znodeBytesMax) data = encodeJson({ ...fields, proven_ends: undefined });
+  if (data.length > znodeBytesMax) data = encodeJson({ ...fields, proven_ends: undefined, log_ends: undefined });
+  return data;
 }
 
 export function decodeBroker(path: string, data: Uint8Array): BrokerRegistration {
