@@ -27,6 +27,7 @@ export const invariants: Readonly<Record<string, string>> = {
   R10: 'committed records are on the disks of min.insync.replicas replicas until they are remote (B1)',
   R11: 'every acknowledged record is on at least one replica, or is remote (B1)',
   R12: 'no record is committed with one copy while another replica is outside the ISR only because it was set aside',
+  R13: 'a replica counts a batch as durable only when the final proof of its segment is durable',
   // Clients.
   C1: 'a record acknowledged with acks=all can be read at its acknowledged offset',
   C2: 'all acknowledgements and reads of an offset refer to the same record',

@@ -31,8 +31,8 @@ export interface ReplicaCounts {
 }
 
 /**
- * Checks L3, R1, R3, R4, R5 and R10 after every event of a broker: which broker leads, how the high watermark moves,
- * and that it covers only records on enough disks. Reads the brokers' objects and their disks and changes nothing.
+ * Checks L3, R1, R3, R4, R5, R10 and R13 after every event of a broker: which broker leads, how the high watermark
+ * moves, and that it covers only records on enough disks. Reads the brokers' objects and disks and changes nothing.
  */
 export class ReplicaChecker {
   readonly counts: ReplicaCounts = { leaderships: 0, highWatermarkSteps: 0, truncations: 0 };
@@ -65,6 +65,7 @@ export class ReplicaChecker {
       let before = seen.get(partition);
       if (before === undefined) {
         before = this.#first(partition);
+        this.#checkProofs(broker, before);
         seen.set(partition, before);
       }
       if (!isAsSeen(partition, before)) this.#compare(broker, before);
@@ -88,6 +89,15 @@ export class ReplicaChecker {
       logEndOffset: -1,
       flushedOffset: -1,
     };
+  }
+
+  /** R13: an election may leave out the segments that recovery has found without a proof. */
+  #checkProofs(broker: Broker, { replica, durable }: Seen): void {
+    const { unprovenFrom } = replica.log;
+    if (unprovenFrom === undefined || this.#isDamaged(broker.id, replica)) return;
+    const end = this.#world.topicParameters(replica.topic).flushBeforeAck ? (durable.get(broker.id) ?? 0) : 0;
+    require(unprovenFrom >= end, 'R13', () =>
+      `${at(broker, replica)}: has no proof from offset ${unprovenFrom}, but has counted ${end} as durable`);
   }
 
   #compare(broker: Broker, seen: Seen): void {

@@ -59,7 +59,14 @@ export const identityMutants: readonly Mutant[] = [
       'const namedSegment = active.isEmpty ? undefined : active;',
       'const namedSegment = active;',
     ],
-    ['keep-the-empty-proof', 'log/log-durability.ts', 'await proofs.settle();', ''],
+    ['keep-the-empty-proof', 'log/log-durability.ts', 'proofShortage = await proofs.settle();', ''],
+    ['commit-without-a-proof', 'log/log-durability.ts', 'if (proofShortage !== undefined) throw proofShortage;', ''],
+    [
+      'commit-with-a-provisional-proof',
+      'log/log-durability.ts',
+      'bounds.unprovenOffset = unprovenOffset;',
+      'bounds.unprovenOffset = undefined;',
+    ],
     [
       'discard-proofs-with-the-manifest',
       'log/files/log-manifest.ts',
@@ -86,7 +93,13 @@ export const identityMutants: readonly Mutant[] = [
       'proofs.#mayHaveProvisional ||= Number(epoch) === provisionalEpoch;',
       '',
     ],
-    ['keep-a-provisional-proof', 'replication/partition-follower.ts', 'this.#log.acceptSegments();', ''],
+    [
+      'doubt-an-earlier-release',
+      'log/log-directory.ts',
+      'this.mayLackProofs = this.hadProofs === true && !opened.manifest.syncsProofs;',
+      'this.mayLackProofs = false;',
+    ],
+    ['keep-a-provisional-proof', 'replication/partition-follower.ts', 'this.#replica.acceptSegments();', ''],
   ]),
   ...mutantsOf('row 99', 'tests/simulation/storage/differing-replicas.test.ts', [
     [

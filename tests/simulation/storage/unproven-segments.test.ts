@@ -1,5 +1,7 @@
 // Row 98: one host has a segment of another partition, and has lost the proof that would expose it.
+import { DiskError } from '@naru/runtime';
 import { describe, expect, test } from 'vitest';
+import { decodeCheckedJson, encodeCheckedJson } from '../../../services/broker/src/log/files/checked-json.ts';
 import { Operator } from '../coordinators/operator.ts';
 import { replicaBytes } from '../workload.ts';
 
@@ -98,5 +100,73 @@ describe('row 98: a right segment without its proof', () => {
     await expectOwnRecords(2);
     await cluster.sim.complete(cluster.closeBroker(1));
     expect(filesOf(1).filter((path) => /stray|t-0\/.*log.*proof/.test(path))).toEqual([expect.stringMatching(/_-1_/)]);
+  });
+});
+
+describe('row 98: an intact log does not yield to the only other member, which has lost its records', () => {
+  async function withTwoReplicas(leader: number) {
+    const operator = await Operator.start(1, { 'min.insync.replicas': 2 }, 1);
+    const { cluster } = operator;
+    await operator.create('t', [[leader, 3 - leader]]);
+    await cluster.sim.runFor(2_000);
+    const olderCopy = cluster.node('b2').disk.image();
+    const acknowledged: string[] = [];
+    const producer = operator.client.producer();
+    const send = (value: string) => producer.send({ topic: 't', value }).then(() => void acknowledged.push(value));
+    /** Broker 1 has no space for proofs until the returned function is called. */
+    const withoutSpace = () => {
+      const { disk } = cluster.node('b1').runtime;
+      let isFull = true;
+      for (const method of ['open', 'openNow', 'rename'] as const) {
+        const original = disk[method].bind(disk) as (...args: unknown[]) => never;
+        disk[method] = (...args: unknown[]) => {
+          if (isFull && args.some((path) => /t-0\/.*\.proof$/.test(`${path}`)))
+            throw new DiskError('full', own, 'full');
+          return original(...args);
+        };
+      }
+      return () => {
+        isFull = false;
+      };
+    };
+    const expectKept = async (change = (): void => {}) => {
+      const before = [...acknowledged];
+      cluster.node('b1').losePower({ unsynced: 'lost' });
+      for (const id of [1, 2]) cluster.crashBroker(id);
+      cluster.node('b2').disk.restore(olderCopy);
+      change();
+      await cluster.sim.runFor(10_000);
+      for (const id of [2, 1]) await cluster.restartBroker(id);
+      await cluster.sim.complete(send('next'));
+      expect((await operator.read('t')).slice(0, before.length)).toEqual(before);
+      expect(cluster.failures).toEqual([]);
+    };
+    return { cluster, acknowledged, send, withoutSpace, expectKept };
+  }
+
+  describe.each([1, 2])('with broker %i as the leader', (leader) => {
+    test.each([false, true])('after a full disk has prevented a proof (space returns: %s)', async (spaceReturns) => {
+      const { cluster, acknowledged, send, withoutSpace, expectKept } = await withTwoReplicas(leader);
+      const freeSpace = withoutSpace();
+      void send('first');
+      await cluster.sim.runFor(2_000);
+      if (spaceReturns) {
+        freeSpace();
+        await cluster.sim.runFor(2_000);
+        expect(acknowledged).toEqual(['first']);
+      }
+      await expectKept();
+    });
+
+    test('after an earlier release has acknowledged records without a proof', async () => {
+      const { cluster, send, expectKept } = await withTwoReplicas(leader);
+      await cluster.sim.complete(send('first'));
+      await expectKept(() => {
+        const { disk } = cluster.node('b1');
+        for (const path of [...disk.files().keys()]) if (/t-0\/.*\.proof/.test(path)) disk.loseFile(path);
+        const content = decodeCheckedJson(disk.contentOf('/data/log-manifest'), 1);
+        disk.writeAtRest('/data/log-manifest', encodeCheckedJson({ ...content, version: 1, syncsProofs: undefined }));
+      });
+    });
   });
 });

@@ -85,18 +85,50 @@ test('a log keeps its first batch if the process crashes before it has written a
   expect((await world.start()).get(log.topicId, 0)).toMatchObject({ damage: undefined, logEndOffset: 1 });
 });
 
-test('a first batch is committed although the disk has no space for its proof', async () => {
+test.each([true, false])('R13: a first batch is committed when its proof has space (%s)', async (spaceReturns) => {
   const { world, log, after } = await withEmptySegment('creation');
+  let isFull = true;
   const { disk } = log;
   const [openNow, rename] = [disk.openNow.bind(disk), disk.rename.bind(disk)];
   const unlessProof = (path: string): string => {
-    if (path.endsWith('.proof')) throw new DiskError('full', path, 'full');
+    if (isFull && path.endsWith('.proof')) throw new DiskError('full', path, 'full');
     return path;
   };
   disk.openNow = (path, options) => openNow(unlessProof(path), options);
   disk.rename = async (from, to) => rename(from, unlessProof(to));
+  await expect(world.write(log)).rejects.toMatchObject({ code: 'full' });
+  expect(log.flushedOffset).toBe(0);
+  isFull = !spaceReturns;
+  if (spaceReturns) await world.complete(log.commit());
+  const flushedOffset = Number(spaceReturns);
+  expect(log.flushedOffset).toBe(flushedOffset);
+  expect(await after('power loss')).toMatchObject({ damage: undefined, logEndOffset: 1, flushedOffset });
+});
+
+test('R13: the first batch after a roll is committed with its proof', async () => {
+  const world = new JournalWorld();
+  await world.start();
+  const log = await world.leasedLog();
+  log.lifecycle.roll(1);
   await world.write(log);
-  expect(await after('power loss')).toMatchObject({ damage: undefined, logEndOffset: 1 });
+  expect(await world.afterPowerLoss(log)).toMatchObject({
+    segmentsCount: 2,
+    unprovenFrom: undefined,
+    flushedOffset: 2,
+  });
+});
+
+test('R13: a segment without its proof counts as durable when it has been accepted', async () => {
+  const { world, log, lose, after } = await withEmptySegment('creation');
+  await world.write(log);
+  const recovered = await after('power loss', () => lose('.proof'));
+  await world.complete(recovered.commit());
+  expect(recovered).toMatchObject({ logEndOffset: 1, flushedOffset: 0 });
+  const accepted = recovered.acceptSegments();
+  expect(recovered.flushedOffset).toBe(0);
+  await world.complete(accepted);
+  expect(recovered.flushedOffset).toBe(1);
+  expect(await after('power loss')).toMatchObject({ unprovenFrom: undefined, flushedOffset: 1 });
 });
 
 test('batches in an empty segment are adopted if an earlier release or an operator has removed its proof', async () => {

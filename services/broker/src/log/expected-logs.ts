@@ -60,7 +60,10 @@ export class ExpectedLogs {
       assert(kind.kind === 'partition', `${name} names a partition`);
       this.#missing.set(name, { topic: kind.topic, partition: kind.partition, topicId });
     }
-    this.#manifest.hasProofs ||= [...opened.values()].every((log) => log.areProofsWritten);
+    if ([...opened.values()].every((log) => log.areProofsWritten)) {
+      this.#manifest.hasProofs = true;
+      this.#manifest.syncsProofs = true;
+    }
     await this.update(opened.values());
   }
 

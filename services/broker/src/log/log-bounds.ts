@@ -6,7 +6,7 @@ import type { SegmentList } from './segment/segment-list.ts';
  * log share one object, which only these classes change:
  *
  * - `PartitionLog` advances `logEndOffset` after an append.
- * - `LogDurability` sets `flushedOffset` and `syncedOffset` after recovery and after a sync.
+ * - `LogDurability` sets `flushedOffset`, `syncedOffset` and `unprovenOffset` after recovery and after a sync.
  * - `JournalLease` advances `flushedOffset` after a sync of the journal.
  * - `LogCleanup` advances `logStartOffset` when it deletes records.
  * - `LogTruncation` sets all fields, while no append or sync is in progress.
@@ -20,6 +20,8 @@ export class LogBounds {
   flushedOffset = 0;
   /** Everything below this offset is durable in the segments. */
   syncedOffset = 0;
+  /** The start of the first segment whose proof on the disk is provisional. */
+  unprovenOffset: number | undefined;
   /**
    * The number of truncations so far. A read that started before the latest truncation may have returned records that
    * are no longer in the log.

@@ -49,6 +49,8 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
   readonly ignoresCase: boolean;
   /** The value of `LogManifest.hasProofs` when the directory was opened. */
   readonly hadProofs: boolean | undefined;
+  /** Whether the last process may have acknowledged batches of a segment without a proof. */
+  readonly mayLackProofs: boolean;
   readonly logs = new Set<PartitionLog>();
   readonly expected: ExpectedLogs;
   readonly journal: Journal;
@@ -101,6 +103,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     this.ignoresCase = opened.ignoresCase;
     this.cleanShutdown = opened.clean;
     this.hadProofs = opened.manifest.hasProofs;
+    this.mayLackProofs = this.hadProofs === true && !opened.manifest.syncsProofs;
     this.#lock = opened.lock;
     this.#start = opened.manifest.start;
     this.expected = new ExpectedLogs(opened.manifest);

@@ -31,30 +31,31 @@ export class LogDurability {
     const { active } = segments;
     // The first batch of a segment changes its proof, which the journal cannot make durable.
     const namedSegment = active.isEmpty ? undefined : active;
+    const unprovenOffset = proofs.firstUnproven(segments)?.baseOffset;
     let reached: number;
     let lease: JournalLease | undefined;
+    let proofShortage: unknown;
     try {
       lease = this.#journal.beforeSync();
       if (health.state.kind === 'open') proofs.noteIfEmpty(active);
       if (proofs.needsSettling) {
-        await proofs.settle();
+        proofShortage = await proofs.settle();
         segments.namesChanged();
       }
       if (compactionMark.isDirty) await compactionMark.persist();
       reached = Math.min(target, (await segments.sync()) ?? target);
-      // A segment without any proof is accepted, so these proofs can wait for the next sync of the directory.
-      if (proofs.isDirty) await ignoreShortage(proofs.persist());
     } catch (error) {
       throw this.#parts.fail(error);
     }
     try {
+      if (proofShortage !== undefined) throw proofShortage;
       if (leaderEpochs.isDirty && !keepsMarks) await leaderEpochs.persist();
       if (compactionMark.isUnsaved) await compactionMark.save();
       await aborted.persist();
       await ignoreFullDisk(producers.persist());
     } catch (error) {
-      // Batches do not count as durable without their epochs. The next sync writes the epochs once the disk has space
-      // again. The journal is reused meanwhile, so the epochs that it has committed need their marker files.
+      // Batches do not count as durable without their proofs and epochs. The next sync writes them once the disk has
+      // space. The journal is reused meanwhile, so the epochs that it has committed need their marker files.
       const failure = health.appendFailed(error);
       await this.#journal.syncEpochMarks().catch((cause: unknown) => Promise.reject(this.#parts.fail(cause)));
       throw failure;
@@ -62,6 +63,7 @@ export class LogDurability {
     assert(reached >= bounds.syncedOffset, 'a sync does not lower the synced offset (L3)');
     if (!keepsMarks) bounds.syncedOffset = reached;
     bounds.flushedTo(reached);
+    bounds.unprovenOffset = unprovenOffset;
     if (lease !== undefined) lease.namedSegment = namedSegment;
     if (reached < target)
       throw health.appendFailed(new DiskError('full', active.path(logSuffix), 'no space for deferred appends'));
@@ -94,8 +96,7 @@ export class LogDurability {
       compactionMark.fitTo(segments.snapshot(), bounds.logEndOffset);
       await ignoreFullDisk(leaderEpochs.restoreChecksum());
     }
-    const { proofs } = this.#parts;
-    if (proofs.isDirty) await ignoreShortage(proofs.persist().then(() => segments.namesChanged()));
+    bounds.unprovenOffset = this.#parts.proofs.firstUnproven(segments)?.baseOffset;
     await aborted.open();
     // On a full disk the records do not count as flushed until a later sync has written the leader epochs.
     await ignoreShortage(this.sync(this.#journal.hasMark && leaderEpochs.lacksOnlyMarks));

@@ -70,7 +70,13 @@ export async function loadLogs(
   const adoptsFiles = hadProofs ? undefined : hasLostManifest ? 'unproven' : 'all';
   await forEachConcurrently(pending, async (wanted) => {
     const files = listings.get(partitionDirectoryName(wanted.topic, wanted.partition));
-    await registry.open(directory, wanted, { isNew: false, files, adoptsFiles, journal: directory.journal });
+    const log = await registry.open(directory, wanted, {
+      isNew: false,
+      files,
+      adoptsFiles,
+      journal: directory.journal,
+    });
+    if (directory.mayLackProofs && log.unprovenFrom !== undefined) await ignoreShortage(log.acceptSegments());
   });
   await directory.journal.start();
   await ignoreShortage(directory.correctLogStarts());

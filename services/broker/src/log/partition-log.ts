@@ -253,7 +253,9 @@ export class PartitionLog {
 
   /** Everything below this offset is durable. */
   get flushedOffset(): number {
-    return this.#bounds.flushedOffset;
+    const { flushedOffset, unprovenOffset } = this.#bounds;
+    // An election may leave out a segment without a final proof, so no acknowledgement may rely on it (R13).
+    return unprovenOffset === undefined ? flushedOffset : Math.min(flushedOffset, unprovenOffset);
   }
 
   /**
@@ -298,9 +300,10 @@ export class PartitionLog {
     return this.#proofs.firstUnproven(this.#segments)?.baseOffset;
   }
 
-  /** Called when this log leads, or matches that of a leader. Durable after the next sync. */
-  acceptSegments(): void {
+  /** Called when this log leads, or matches that of a leader. Rejects like `flush`, and `commit` then retries. */
+  acceptSegments(): Promise<void> {
     this.#proofs.acceptSegments();
+    return this.flush();
   }
 
   /** Whether the partition directory has the marker file of a lease. */
@@ -391,7 +394,7 @@ export class PartitionLog {
    * caller repeats the call until the offset is high enough. Rejects with `StorageError`.
    */
   commit(): Promise<void> {
-    return this.#journal.commit();
+    return this.#bounds.unprovenOffset === undefined ? this.#journal.commit() : this.flush();
   }
 
   /**
@@ -539,7 +542,7 @@ export class PartitionLog {
     const proofs = this.#proofs;
     proofs.noteStart(this.#segments.active, readInt32(records, batchLayout.crc));
     // After a shortage, the disk says that the segment is empty until the next sync. `onFailure` reports a failure.
-    if (proofs.needsSettling && proofs.isDirty) this.flush().catch(() => {});
+    if (proofs.isDirty) this.flush().catch(() => {});
   }
 
   #fail(cause: unknown): Error {

@@ -255,7 +255,7 @@ export class HostedPartition {
     if (logStartOf(state).isTiered) await this.#continueRemoteRecords(partition, state);
     await partition.replica.lead({ self, replicas, state, version }, isStillWanted);
     if (!partition.isLeader) return;
-    partition.log.acceptSegments();
+    partition.replica.acceptSegments();
     this.#retry = undefined;
     this.#options.events.led(partition);
     this.#observe(partition, target);

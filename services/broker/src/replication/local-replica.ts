@@ -150,7 +150,8 @@ export class LocalReplica {
   get needsSync(): boolean {
     // Appends may have been deferred before `flush.before.ack` was turned off. A sync writes them.
     const counted = this.#rules.flushBeforeAck ? this.#machine.flushedOffset : this.#machine.writtenOffset;
-    return this.#log.logEndOffset > counted;
+    // No sync helps before `acceptSegments`.
+    return this.#log.logEndOffset > counted && this.#log.unprovenFrom === undefined;
   }
 
   get state(): ReplicaState {
@@ -254,6 +255,14 @@ export class LocalReplica {
     this.#wake();
     this.#rules = rules;
     this.#apply(this.#machine.rulesChanged(this.#rules, this.#options.clock.monotonicMs()));
+    this.#sync.request();
+  }
+
+  /** See `PartitionLog.acceptSegments`. */
+  acceptSegments(): void {
+    if (this.#log.unprovenFrom === undefined) return;
+    this.#wake();
+    this.#log.acceptSegments().catch(() => {});
     this.#sync.request();
   }
 

@@ -45,7 +45,7 @@ export class PartitionFollower {
   /** Appends the response of the leader `followed` to a fetch from `fetchOffset`. */
   replicate(followed: FollowedLeader, fetchOffset: number, response: LeaderResponse): ReplicateOutcome {
     if (!this.#isCurrent(followed) || this.#log.logEndOffset !== fetchOffset) return 'ignored';
-    this.#log.acceptSegments();
+    this.#replica.acceptSegments();
     let outcome: ReplicateOutcome = 'appended';
     try {
       this.#log.followerAppender.followRemovals(response.removedBelow ?? 0);

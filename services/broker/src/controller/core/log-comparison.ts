@@ -114,9 +114,9 @@ function findCorruptEpochs(
 
 /**
  * A segment of another partition can make a log the most recent one (row 98). A log is therefore left out if only its
- * segments without a proof make it win. Either its host is the faulty one, or a power failure has lost the proof, and
- * these segments were never synced. A full disk can also prevent a proof, so a third member is awaited. Two such logs
- * cannot both be faulty, and count like any others.
+ * segments without a proof make it win. Either its host is the faulty one, or it has never confirmed a record of these
+ * segments (R13). As after any known fault, a third member is awaited in its place. Two such logs cannot both be
+ * faulty, and count like any others.
  */
 function withoutUnproven(returned: readonly ReturnedMember[]): readonly ReturnedMember[] {
   const [best] = mostRecent(returned.filter(({ provenEnd }) => provenEnd === undefined));

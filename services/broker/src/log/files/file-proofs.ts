@@ -115,6 +115,7 @@ export class FileProofs extends MarkerFiles {
     for (const file of options.adoptsFiles ? names.filter((name) => derivedPattern.test(name)) : []) {
       if (proofs.#of(file).length > 0) continue;
       proofs.#add(file, { epoch: -1, checksum: crc32c(await options.disk.readFile(proofs.pathOf(file))) });
+      proofs.#needsSettling = true;
     }
     return proofs;
   }
@@ -136,7 +137,7 @@ export class FileProofs extends MarkerFiles {
   async write(file: string, end: EndOffset, content: Uint8Array): Promise<void> {
     await this.removeAll(this.#withdraw(file));
     this.#add(file, { epoch: this.#epochBefore(end), checksum: crc32c(content) });
-    await this.persist();
+    await this.#persist();
     await this.disk.replaceFile(this.pathOf(file), content);
   }
 
@@ -146,7 +147,7 @@ export class FileProofs extends MarkerFiles {
     const proof = { epoch: this.#epochBefore(end), checksum: crc32c(content) };
     this.#proofs.set(file, [...this.#of(file), proof]);
     this.#unwritten.push(this.#markOf(file, proof));
-    await this.persist();
+    await this.#persist();
     await disk.syncDirectory(directory);
     await disk.replaceFile(this.pathOf(file), content);
     await this.removeAll(this.#withdraw(file, ({ checksum }) => checksum !== proof.checksum));
@@ -161,18 +162,17 @@ export class FileProofs extends MarkerFiles {
   noteStart(segment: Segment, batchCrc: number): void {
     const file = fileOf(segment);
     const proof = { epoch: -1, checksum: batchCrc >>> 0 };
-    if (this.#of(file).length === 0) this.#add(file, proof);
     // The batch may be acknowledged before any sync, and must then survive a crash of the process.
-    else if (this.isProvenEmpty(segment) && !this.#addNow(file, proof)) this.#unwritten.push(this.#markOf(file, proof));
+    if (this.#of(file).every(isEmptyProof) && !this.#addNow(file, proof))
+      this.#unwritten.push(this.#markOf(file, proof));
   }
 
-  /** Like `noteStart`, for a batch that recovery has found. */
+  /** Records the first batch that recovery has found in a segment, if the segment has no proof. */
   adoptStart(segment: Segment, batchCrc: number): void {
-    if (this.#adoptsAll || this.#of(fileOf(segment)).length > 0) this.noteStart(segment, batchCrc);
-    else {
-      this.#add(fileOf(segment), { epoch: provisionalEpoch, checksum: batchCrc >>> 0 });
-      this.#mayHaveProvisional = true;
-    }
+    if (this.#of(fileOf(segment)).length > 0) return;
+    this.#add(fileOf(segment), { epoch: this.#adoptsAll ? -1 : provisionalEpoch, checksum: batchCrc >>> 0 });
+    this.#mayHaveProvisional ||= !this.#adoptsAll;
+    this.#needsSettling = true;
   }
 
   /** The first segment that has only a provisional proof, and may therefore belong to another log. */
@@ -225,8 +225,11 @@ export class FileProofs extends MarkerFiles {
     return this.#needsSettling;
   }
 
-  /** Withdraws the temporary proofs of each segment that has a final one. */
-  async settle(): Promise<void> {
+  /**
+   * Withdraws the temporary proofs of each segment that has a final one, and creates the missing marker files. Resolves
+   * with the shortage that has prevented one, because the caller must still sync its segments.
+   */
+  async settle(): Promise<unknown> {
     const { disk } = this;
     this.#needsSettling = false;
     for (const [file, proofs] of [...this.#proofs]) {
@@ -242,6 +245,11 @@ export class FileProofs extends MarkerFiles {
         }
       }
     }
+    return this.#persist().catch((error: unknown) => {
+      if (!isDiskShortage(error)) throw error;
+      this.#needsSettling = true;
+      return error;
+    });
   }
 
   get isDirty(): boolean {
@@ -249,7 +257,7 @@ export class FileProofs extends MarkerFiles {
   }
 
   /** Creates the missing marker files. Durable after a sync of the directory. */
-  async persist(): Promise<void> {
+  async #persist(): Promise<void> {
     for (const name of this.#unwritten) {
       await this.create(name);
       this.#unwritten = this.#unwritten.filter((each) => each !== name);

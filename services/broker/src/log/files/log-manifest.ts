@@ -23,6 +23,8 @@ interface Content {
   readonly start: number;
   /** See `FileProofs`. A release that keeps no proofs omits this field when it writes the manifest. */
   readonly hasProofs?: boolean | undefined;
+  /** Omitted by releases before 0.8.0, which may acknowledge batches before the proof of their segment is durable. */
+  readonly syncsProofs?: boolean | undefined;
   readonly logs: readonly (readonly [name: string, entry: ManifestEntry])[];
 }
 
@@ -43,6 +45,8 @@ export class LogManifest {
    * undefined if a release without proofs has used the directory, and false if the proofs that exist are valid.
    */
   hasProofs: boolean | undefined;
+  /** True once the segments that an earlier release has left without a proof have one. */
+  syncsProofs: boolean | undefined;
   readonly #entries: Map<string, ManifestEntry>;
   readonly #writes: GroupCommit;
   #owner: DirectoryIdentity | undefined;
@@ -53,6 +57,7 @@ export class LogManifest {
     this.start = (content?.start ?? 0) + 1;
     // The loss of the manifest is no evidence of an earlier release, and must not disable the checks of other files.
     this.hasProofs = content === undefined ? false : content.hasProofs;
+    this.syncsProofs = content?.syncsProofs;
     this.#entries = new Map(content?.logs);
     this.#writes = new GroupCommit(() => this.#write(disk, path));
   }
@@ -113,6 +118,7 @@ export class LogManifest {
       owner,
       start: this.start,
       hasProofs: this.hasProofs,
+      syncsProofs: this.syncsProofs,
       logs: [...this.#entries],
     };
     try {
