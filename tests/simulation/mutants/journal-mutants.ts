@@ -165,8 +165,8 @@ const unwritten: readonly Rule[] = [
   [
     'stop-syncing-with-deferred-appends',
     'local-replica.ts',
-    'return this.#log.logEndOffset > counted;',
-    'return this.#rules.flushBeforeAck && this.#log.logEndOffset > counted;',
+    'return this.#log.logEndOffset > counted && this.#log.unprovenFrom === undefined;',
+    'return this.#rules.flushBeforeAck && this.#log.logEndOffset > counted && this.#log.unprovenFrom === undefined;',
   ],
   [
     'count-deferred-appends-of-the-leader',
