@@ -83,7 +83,9 @@ async function create(count: number): Promise<void> {
     .orThrow();
   // Small requests fill the first segment, in which the tests place their damage.
   await using producer = client.producer({ 'max.request.size': 262_144 });
-  await producer.sendMany(numbers(count).map((n) => ({ ...partition, value: `${n}`.padEnd(1_000) })));
+  const records = numbers(count).map((n) => ({ ...partition, value: `${n}`.padEnd(1_000) }));
+  // This process is also the network of the nodes. One large call would stall it until their sessions expire.
+  while (records.length > 0) await producer.sendMany(records.splice(0, 1_000));
   await untilState(1, 3);
 }
 
