@@ -104,9 +104,11 @@ test.skipIf(!chromium)('the page fits a desktop and a phone, and links to the de
     await tab.visit('/groups');
     await tab.row('Share').getByRole('link').click();
     await tab.see(markup);
+    // The dead jobs load after the rest of the page, and their errors after the jobs.
+    await expect.poll(() => tab.page.getByRole('link', { name: 'rejected' }).count(), patiently).toBe(3);
     expect(await tab.row(topic).last().locator('> *').allTextContents()).toEqual([topic, '0', '0', '4', '1', '2', '3']);
     expect([await tab.flaws(), tab.surprises]).toEqual([[], []]);
-    await tab.page.getByRole('link', { name: letters }).click();
+    await tab.page.getByRole('link', { name: letters, exact: true }).click();
     await tab.see(letters, 'h1');
   }
 });
