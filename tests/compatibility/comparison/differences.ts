@@ -455,6 +455,7 @@ export const differences: readonly Difference[] = [
         after: 'each once',
       },
       { probe: 'unselected', key: 'orders beside large rows', before: 'the task fails', after: 'each once' },
+      ...connect.repeatedOrders,
     ],
   },
   {

@@ -42,6 +42,8 @@ export const checkedValues: readonly Claim[] = [
     // The column now keeps the fraction. Change capture has already converted the time to UTC.
     ...inTables(/timetz.* into evolving PostgreSQL time\(0\)/, /time\(0\) .* \(changed\)/, /time .*\.\d+" \(changed\)/),
   ]),
+  // MariaDB read the number of days as a date with the day 0, which PostgreSQL cannot judge.
+  ...withSeed(117_192_531, inTables(/date .* as PROTOBUF .* into MariaDB date.*/, /.*-00[ "].*/, exact)),
   ...inTables(anyInput, changed, /refused|.*"(?: \(rounded time\))?/),
   ...inTables(/.* into evolving .*/, rounded, exact),
   // Change capture has already turned days into hours, or moved the lower bound of an array.
@@ -52,7 +54,7 @@ export const checkedValues: readonly Claim[] = [
     (probe): Claim => ({
       probe,
       key: /timestamptz "\S+\.\d{9}Z" as foreign row into (?:SQLite .*|\w+ text)/,
-      rewrite: (text, key) => text.replace(/\.\d{6}(?=")/, /\.\d{9}/.exec(key)![0]),
+      rewrite: (text, key) => text.replace(/\.\d{6}"(?: \(rounded time\))?/, `${/\.\d{9}/.exec(key)![0]}"`),
     }),
   ),
 ];
@@ -120,6 +122,8 @@ export const logicalColumns: readonly Claim[] = [
   rare(inEmptyTables(/.*(?:BC|infinity|\d{5}-).* as PROTOBUF \w+ into MariaDB created/, exact, refused)),
   inEmptyTables(/interval.*/, /\S+ "[[{]?(?:null,)?-?\d+[,\]}"].*/i, /.*\d:\d\d.*/),
   inEmptyTables(/numeric.* as PROTOBUF .*/, /.*scale.*/, /[^s]*\d[^s]*"|refused/),
+  // Change capture has already moved the lower bound of the array.
+  ...withSeed(117_192_531, [inEmptyTables(/numeric.* "\[0:0\]=.* as PROTOBUF .*/, /.*scale.*/, changed)]),
   inEmptyTables(/(?:bit|varbit).*/, /.*(?:\\x|=).*/, /.*(?:[01]|"").*/),
   inEmptyTables(/jsonb?\[\] .*/, /(?:jsonb|\w*text) "\[.*/i, /(?:json\[\]|\w*text) ".*/i),
   inEmptyTables(/bytea .* into SQLite text/, /TEXT "\\\\x\w*"/, /TEXT .*|refused/s),
@@ -141,6 +145,16 @@ export const logicalColumns: readonly Claim[] = [
     },
   },
 ];
+
+/** If 0.6.0 got past a row by leaving its catch-all publication, it repeated the first events of that transaction. */
+export const repeatedOrders: readonly Claim[] = withSeed(117_192_531, [
+  {
+    probe: 'unselected',
+    key: /orders beside unprintable rows in \w+/,
+    accepts: (before, after) =>
+      after === 'each once' && [...new Set(before.split(','))].every((id, i) => id === `${i}`),
+  },
+]);
 
 const logicalName = (key: string): string | undefined => /io\.debezium\S+/.exec(key)?.[0];
 

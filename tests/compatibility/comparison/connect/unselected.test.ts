@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Consumer } from '@naru/client';
 import { describe, expect, test } from 'vitest';
 import { PostgresServer } from '../../../connect/database/postgres-server.ts';
 import { encodings, typeWithOutput, unprintableTables } from '../../../connect/database/unprintable.ts';
@@ -66,6 +67,10 @@ function expectSmall({ pid }: WorkerProcess): void {
   expect(peakKib / 1_024, "the worker's peak memory in MiB").toBeLessThan(400);
 }
 
+async function pollOrders(consumer: Consumer): Promise<number[]> {
+  return Array.from(await consumer.poll(50), ({ value }) => JSON.parse(String(value)).after.id);
+}
+
 /** Runs the workloads beside a worker of the first version, and observes the orders after each version in turn. */
 async function observe(postgres: PostgresServer, all: readonly Workload[], path: Code[]): Promise<Observations[]> {
   await using resources = new AsyncDisposableStack();
@@ -100,24 +105,31 @@ async function observe(postgres: PostgresServer, all: readonly Workload[], path:
       settings: { 'offset.storage.file.filename': join(directory.path, 'offsets') },
       connectors,
     });
-    const observed: Record<string, string> = {};
     for (const { name, workload, session, consumer, ids } of runs) {
       const untilOrder = (id: number): Promise<void> =>
         worker.until(`${name} has order ${id} or has failed`, async () => {
-          for (const { value } of await consumer.poll(50)) ids.push(JSON.parse(String(value)).after.id);
+          ids.push(...(await pollOrders(consumer)));
           return ids.includes(id) || (await worker.status(name))?.tasks[0]?.state === 'FAILED';
         });
       await untilOrder(0);
       if (code === path[0]) for (const sql of workload.transactions) await session.query(sql);
       await untilOrder(workload.orders);
-      const outcome = ids.includes(workload.orders) ? 'each once' : 'the task fails';
-      observed[`orders beside ${workload.name}`] = ids.every((id, i) => id === i) ? outcome : String(ids);
     }
     if (code === current) expectSmall(worker);
     await worker.stop();
     const isIdle = async (): Promise<boolean> =>
       (await postgres.query('SELECT FROM pg_replication_slots WHERE active')).length === 0;
     await worker.until('the slots are idle', isIdle);
+    const observed: Record<string, string> = {};
+    for (const run of runs) {
+      const { workload, consumer, ids } = run;
+      for (const end of await consumer.endOffsets(consumer.assignment()))
+        while ((await consumer.position(end)) < end.offset) ids.push(...(await pollOrders(consumer)));
+      const outcome = ids.includes(workload.orders) ? 'each once' : 'the task fails';
+      observed[`orders beside ${workload.name}`] = ids.every((id, i) => id === i) ? outcome : String(ids);
+      // The next version does not answer for the orders that this one has repeated.
+      run.ids = [...new Set(ids)];
+    }
     results.push(observed);
   }
   return results;
