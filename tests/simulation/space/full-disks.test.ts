@@ -7,7 +7,7 @@ import { drawSpacePlan, runSpacePlan } from './space-run.ts';
 const mebibyte = 1_048_576;
 const value = new Uint8Array(100_000);
 
-test.each(testSeeds([1, 2]))(
+test.each(testSeeds([1, 2, 159_532_427]))(
   'a cluster on full disks keeps serving and recovers, seed %i',
   { timeout: 120_000 },
   (seed) => runSpacePlan(drawSpacePlan(seed)),

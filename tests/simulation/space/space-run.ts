@@ -63,6 +63,17 @@ export async function runSpacePlan(plan: SpacePlan): Promise<void> {
   await step('read on full disks', read(cluster, ['before']));
   await step('commit on full disks', commit(1n));
   await step(`free space (${plan.remedy})`, freeSpace(admin, plan));
+  // DeleteRecords stops at the high watermark, which a full follower holds back. The rest may not fit on that follower.
+  if (
+    plan.remedy === 'delete records' &&
+    largeLeaders(cluster).some((one) => one.logStartOffset < one.log.logEndOffset)
+  ) {
+    await sim.runUntil(
+      () => largeLeaders(cluster).every((one) => one.highWatermark === one.log.logEndOffset),
+      cleanupMsMax,
+    );
+    await step('delete the records that were not committed', freeSpace(admin, plan));
+  }
 
   await checkProgress({ sim, brokers: cluster.brokers }, cleanupMsMax);
   await sim.runUntil(() => cluster.spaces.every(({ freeBytes }) => freeBytes > mebibyte), cleanupMsMax);
@@ -125,6 +136,11 @@ async function freeSpace(admin: Admin, { remedy, partitions }: SpacePlan): Promi
     beforeOffset: -1,
   }));
   return admin.deleteRecords(targets).orThrow();
+}
+
+function largeLeaders(cluster: SmallDisks) {
+  const partitions = cluster.brokers().flatMap(({ replicas }) => replicas.hosted.flatMap((one) => one.partition ?? []));
+  return partitions.filter(({ topic, isLeader }) => topic === 'large' && isLeader);
 }
 
 async function read({ client }: SmallDisks, expected: readonly string[]): Promise<void> {
