@@ -108,6 +108,12 @@ export const identityMutants: readonly Mutant[] = [
       'return this.#comparison(partition, followed) !== undefined;',
       'return this.#comparison(partition, followed) === null;',
     ],
+    [
+      'await-a-truncation-forever',
+      'replication/removal/replica-comparison.ts',
+      'return compareRange(range, own, other, sample.isPrefix);',
+      'return compareRange(range, own, other);',
+    ],
     ['scrub-without-a-comparison', 'log/scrub/scrubber.ts', 'visit: digests.add,', ''],
     [
       'give-way-to-one-replica',

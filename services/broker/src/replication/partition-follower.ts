@@ -12,7 +12,7 @@ import type { RemovalGate } from './removal/removal-gate.ts';
 
 export interface PartitionFollowerOptions {
   readonly log: PartitionLog;
-  readonly gate: Pick<RemovalGate, 'start' | 'end'>;
+  readonly gate: Pick<RemovalGate, 'start' | 'end' | 'comparison'>;
   readonly logger: Logger;
   readonly traffic: ReplicaTraffic;
 }
@@ -63,6 +63,8 @@ export class PartitionFollower {
             return 'starts-earlier';
           }
           this.#options.logger.error({ ...this.#replica.label, ...appended }, 'rejected a batch from the leader');
+          if (appended.kind === 'unexpected-epoch' && appended.found < appended.latest)
+            void this.#options.gate.comparison.contradicted(this.#log);
           return 'rejected';
         }
       }

@@ -18,13 +18,19 @@ export type Testimony = 'same' | 'unknown' | { readonly evidence: string };
 
 /**
  * Two logs that have the same epoch at an offset must be identical up to that offset (L5), whatever their roles are. A
- * difference before that offset is therefore a fault. A later one is a divergence, which truncation resolves.
+ * difference before that offset is therefore a fault. A later one is a divergence, which truncation resolves, unless
+ * the leader has taken the own log for a prefix of its log (`isPrefix`).
  */
-export function compareRange(range: ComparedRange, own: RangeDescription, other: RangeDescription): Testimony {
+export function compareRange(
+  range: ComparedRange,
+  own: RangeDescription,
+  other: RangeDescription,
+  isPrefix = false,
+): Testimony {
   const known = range.probes
     .map((offset, i) => ({ offset, ours: own.epochs[i] ?? -1, theirs: other.epochs[i] ?? -1 }))
     .filter(({ ours, theirs }) => ours >= 0 && theirs >= 0);
-  const sharedEnd = (known.findLast(({ ours, theirs }) => ours === theirs)?.offset ?? -1) + 1;
+  const sharedEnd = (known.findLast(({ ours, theirs }) => isPrefix || ours === theirs)?.offset ?? -1) + 1;
   const wrong = known.find(({ offset, ours, theirs }) => offset < sharedEnd && ours !== theirs);
   if (wrong !== undefined && !own.isCompacted && !other.isCompacted)
     return { evidence: `leader epoch ${wrong.theirs} at offset ${wrong.offset}` };

@@ -35,6 +35,8 @@ interface Sample {
   readonly truncationsCount: number;
   /** Another replica has asked for this comparison, which therefore challenges nobody. */
   readonly isChallenge?: true;
+  /** The leader has found no divergence in this log. */
+  readonly isPrefix?: true;
   isAnswered?: true;
 }
 
@@ -53,6 +55,8 @@ export class ReplicaComparison {
   readonly #restarted = new Map<string, { running?: Promise<void> | undefined; triedInEpoch?: number }>();
   readonly #reads = new Slots(logsMax);
   readonly #disputes = new Map<PartitionLog, Dispute>();
+  /** The logs whose comparison after a contradiction is running. */
+  readonly #contradicted = new Set<PartitionLog>();
   readonly #requests: RangeRequests;
 
   constructor(context: GateContext) {
@@ -87,6 +91,20 @@ export class ReplicaComparison {
   /** Compares batches that the scrubber has read. */
   async scrubbed(log: PartitionLog, digest: BatchDigest): Promise<void> {
     if (!this.#disputes.has(log)) await this.#compare(this.#sampleOf(log, digest, []));
+  }
+
+  /**
+   * Called if the leader has found no divergence, but continues the log with an earlier epoch. No truncation resolves
+   * that. The leader may be the faulty one, so a log that an election could need is kept.
+   */
+  async contradicted(log: PartitionLog): Promise<void> {
+    const { state } = this.#context.partitionOf(log) ?? {};
+    if (state === undefined || this.#contradicted.has(log) || this.#disputes.has(log)) return;
+    if ([...state.isr, ...state.elr].some(({ brokerId }) => brokerId === this.#options.brokerId)) return;
+    this.#contradicted.add(log);
+    const sample = await this.#reads.run(() => this.#endOf(log));
+    if (sample !== undefined) await this.#compare({ ...sample, isPrefix: true });
+    this.#contradicted.delete(log);
   }
 
   /** Serves `DescribeRange`. A challenge is only a reason to ask the others, because the caller may be faulty. */
@@ -210,7 +228,7 @@ export class ReplicaComparison {
     const other = await this.#requests[how === 'together' ? 'together' : 'alone'](brokerId, request);
     if (other === undefined) return 'unknown';
     sample.isAnswered = true;
-    return compareRange(range, own, other);
+    return compareRange(range, own, other, sample.isPrefix);
   }
 
   get #nowMs(): number {
