@@ -108,18 +108,44 @@ export const identityMutants: readonly Mutant[] = [
       'return this.#comparison(partition, followed) !== undefined;',
       'return this.#comparison(partition, followed) === null;',
     ],
-    [
-      'await-a-truncation-forever',
-      'replication/removal/replica-comparison.ts',
-      'return compareRange(range, own, other, sample.isPrefix);',
-      'return compareRange(range, own, other);',
-    ],
     ['scrub-without-a-comparison', 'log/scrub/scrubber.ts', 'visit: digests.add,', ''],
     [
       'give-way-to-one-replica',
       'replication/core/range-comparison.ts',
       "if (otherCount > ownCount) return 'outvoted';",
       "if (otherCount > 0) return 'outvoted';",
+    ],
+  ]),
+  ...mutantsOf('row 99', 'tests/simulation/storage/contradicting-epochs.test.ts', [
+    [
+      'await-a-truncation-forever',
+      'replication/removal/replica-comparison.ts',
+      'await this.#compareEnd(log, true);',
+      'await this.#compareEnd(log);',
+    ],
+    [
+      'lead-with-a-late-epoch',
+      'replication/removal/replica-comparison.ts',
+      'return log.leaderEpochs.entries.some(({ epoch }) => epoch === theirs);',
+      'return false;',
+    ],
+    [
+      'compare-no-compacted-end',
+      'replication/removal/replica-comparison.ts',
+      'if (end === undefined || (end.range.offset === end.range.endOffset && !isPrefix)) return true;',
+      'if (end === undefined || end.range.offset === end.range.endOffset) return true;',
+    ],
+    [
+      'keep-an-early-empty-epoch',
+      'replication/partition-follower.ts',
+      "if (isEpochEmpty) return this.#remove('truncate', followed, logEndOffset, true);",
+      '',
+    ],
+    [
+      'compare-deleted-records',
+      'replication/partition-follower.ts',
+      'if (leaderLogStartOffset >= logEndOffset) return this.restartAt(followed, leaderLogStartOffset, true);',
+      '',
     ],
   ]),
   ...mutantsOf('row 100', 'tests/simulation/storage/destruction.test.ts', [

@@ -5,7 +5,6 @@ import { expect, test, vi } from 'vitest';
 import { PeerChannels } from '../../../services/broker/src/replication/peer-channels.ts';
 import { ReplicaComparison } from '../../../services/broker/src/replication/removal/replica-comparison.ts';
 import { Operator } from '../coordinators/operator.ts';
-import { withUncheckedEpoch } from '../damage/file-damage.ts';
 
 const segment = '/data/t-0/00000000000000000000.log';
 const values = ['first', 'right', 'third'];
@@ -97,32 +96,6 @@ test('a wrong log that wins the election after a power failure is replaced', asy
   expect(quarantining(operator)).toEqual([1]);
   expect(await operator.read('t')).toEqual(values);
 });
-
-test.each(['runs', 'returns later'])(
-  'a follower whose last epoch begins too early rejoins if the third replica %s',
-  async (third) => {
-    const operator = await started([1, 2, 3]);
-    const { cluster } = operator;
-    const stop = (id: number) => cluster.sim.complete(cluster.closeBroker(id)).then(() => cluster.crashBroker(id));
-    cluster.crashBroker(3);
-    await operator.send('t', 'of epoch 0');
-    await stop(1);
-    await operator.send('t', 'of epoch 1');
-    const { disk } = cluster.node('b3');
-    disk.restore(withUncheckedEpoch(disk.image(), segment, 0));
-    if (third === 'returns later') {
-      await cluster.restartBroker(3);
-      expect(await cluster.untilCondition(3, 'replicas-differ')).toMatch('which has leader epoch 0 at offset 2');
-      await cluster.sim.runFor(60_000);
-      expect(quarantining(operator)).toEqual([]);
-    }
-    await cluster.restartBroker(1);
-    if (third === 'runs') await cluster.restartBroker(3);
-    await cluster.sim.runUntil(() => cluster.isrOf('t', 0).length === 3, 15_000);
-    expect(quarantining(operator)).toEqual([3]);
-    expect(await operator.read('t')).toEqual([...values, 'of epoch 0', 'of epoch 1']);
-  },
-);
 
 test('a pass compares all records with messages of less than 0.01 % of their size', async () => {
   const operator = await Operator.start(1, {}, 1);

@@ -63,9 +63,9 @@ export class PartitionFollower {
             return 'starts-earlier';
           }
           this.#options.logger.error({ ...this.#replica.label, ...appended }, 'rejected a batch from the leader');
-          if (appended.kind === 'unexpected-epoch' && appended.found < appended.latest)
-            void this.#options.gate.comparison.contradicted(this.#log);
-          return 'rejected';
+          return appended.kind === 'unexpected-epoch' && appended.found < appended.latest
+            ? 'earlier-epoch'
+            : 'rejected';
         }
       }
     } catch (error) {
@@ -116,6 +116,20 @@ export class PartitionFollower {
     this.replicate(followed, baseOffset, response);
     releaseAll(response.records);
     return true;
+  }
+
+  /**
+   * Called if the leader has found no divergence, but continues the log with an earlier epoch. One of the two logs is
+   * faulty (row 99), so records that the leader still has are replaced only after a comparison of the replicas.
+   * Resolves with false if the same fetch could fail again.
+   */
+  async resolveEarlierEpoch(followed: FollowedLeader, leaderLogStartOffset: number): Promise<boolean> {
+    const { logEndOffset, leaderEpochs } = this.#log;
+    const isEpochEmpty = leaderEpochs.epochOf(logEndOffset - 1) < leaderEpochs.latest;
+    if (isEpochEmpty) return this.#remove('truncate', followed, logEndOffset, true);
+    if (leaderLogStartOffset >= logEndOffset) return this.restartAt(followed, leaderLogStartOffset, true);
+    await this.#options.gate.comparison.contradicted(this.#log);
+    return false;
   }
 
   #isCurrent(followed: FollowedLeader): boolean {

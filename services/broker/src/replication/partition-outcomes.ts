@@ -66,4 +66,6 @@ export type ReplicateOutcome =
   | 'rejected'
   /** The first batch starts before this empty log, because the leader deleted only a part of its records. */
   | 'starts-earlier'
+  /** A batch has an earlier epoch than this log, although the leader has found no divergence. It was not appended. */
+  | 'earlier-epoch'
   | 'storage-failed';

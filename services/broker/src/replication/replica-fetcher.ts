@@ -295,6 +295,8 @@ export class ReplicaFetcher {
     const outcome = partition.follower.replicate(followed, fetched.fetchOffset, fetched);
     if (outcome === 'starts-earlier') {
       this.#truncate(assignment, partition.follower.restartWithBatch(followed, fetched));
+    } else if (outcome === 'earlier-epoch') {
+      this.#truncate(assignment, partition.follower.resolveEarlierEpoch(followed, fetched.logStartOffset));
     } else if (outcome !== 'appended') {
       this.#backOff(assignment, undefined);
     } else {

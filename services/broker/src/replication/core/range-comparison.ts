@@ -19,7 +19,7 @@ export type Testimony = 'same' | 'unknown' | { readonly evidence: string };
 /**
  * Two logs that have the same epoch at an offset must be identical up to that offset (L5), whatever their roles are. A
  * difference before that offset is therefore a fault. A later one is a divergence, which truncation resolves, unless
- * the leader has taken the own log for a prefix of its log (`isPrefix`).
+ * one log counts as a prefix of the other one (`isPrefix`).
  */
 export function compareRange(
   range: ComparedRange,
@@ -30,13 +30,18 @@ export function compareRange(
   const known = range.probes
     .map((offset, i) => ({ offset, ours: own.epochs[i] ?? -1, theirs: other.epochs[i] ?? -1 }))
     .filter(({ ours, theirs }) => ours >= 0 && theirs >= 0);
-  const sharedEnd = (known.findLast(({ ours, theirs }) => isPrefix || ours === theirs)?.offset ?? -1) + 1;
+  const last = known.at(-1);
+  if (isPrefix && last !== undefined && last.ours !== last.theirs) return epochEvidence(last);
+  const sharedEnd = (known.findLast(({ ours, theirs }) => ours === theirs)?.offset ?? -1) + 1;
   const wrong = known.find(({ offset, ours, theirs }) => offset < sharedEnd && ours !== theirs);
-  if (wrong !== undefined && !own.isCompacted && !other.isCompacted)
-    return { evidence: `leader epoch ${wrong.theirs} at offset ${wrong.offset}` };
+  if (wrong !== undefined && !own.isCompacted && !other.isCompacted) return epochEvidence(wrong);
   if (sharedEnd < range.endOffset || own.digest === undefined || other.digest === undefined) return 'unknown';
   if (other.digest === own.digest) return 'same';
   return { evidence: `other records between offsets ${range.offset} and ${range.endOffset} (digest ${other.digest})` };
+}
+
+function epochEvidence({ offset, theirs }: { readonly offset: number; readonly theirs: number }): Testimony {
+  return { evidence: `leader epoch ${theirs} at offset ${offset}` };
 }
 
 export type Standing = 'sound' | 'disputed' | 'outvoted';

@@ -25,7 +25,7 @@ const segmentsMax = 16;
 const firstRetryMs = 50;
 /** The longest pause in a dispute. */
 const retryMs = 3_000;
-/** A restarted follower that differs from its leader waits this long for a third replica. */
+/** A follower whose log end differs from that of its leader waits this long for a third replica. */
 const thirdReplicaWaitMs = 30_000;
 
 interface Sample {
@@ -36,7 +36,7 @@ interface Sample {
   /** Another replica has asked for this comparison, which therefore challenges nobody. */
   readonly isChallenge?: true;
   /** The leader has found no divergence in this log. */
-  readonly isPrefix?: true;
+  readonly isPrefix?: boolean;
   isAnswered?: true;
 }
 
@@ -55,8 +55,6 @@ export class ReplicaComparison {
   readonly #restarted = new Map<string, { running?: Promise<void> | undefined; triedInEpoch?: number }>();
   readonly #reads = new Slots(logsMax);
   readonly #disputes = new Map<PartitionLog, Dispute>();
-  /** The logs whose comparison after a contradiction is running. */
-  readonly #contradicted = new Set<PartitionLog>();
   readonly #requests: RangeRequests;
 
   constructor(context: GateContext) {
@@ -93,18 +91,9 @@ export class ReplicaComparison {
     if (!this.#disputes.has(log)) await this.#compare(this.#sampleOf(log, digest, []));
   }
 
-  /**
-   * Called if the leader has found no divergence, but continues the log with an earlier epoch. No truncation resolves
-   * that. The leader may be the faulty one, so a log that an election could need is kept.
-   */
+  /** Compares the end of a log that the leader takes for a prefix of its own, but continues with an earlier epoch. */
   async contradicted(log: PartitionLog): Promise<void> {
-    const { state } = this.#context.partitionOf(log) ?? {};
-    if (state === undefined || this.#contradicted.has(log) || this.#disputes.has(log)) return;
-    if ([...state.isr, ...state.elr].some(({ brokerId }) => brokerId === this.#options.brokerId)) return;
-    this.#contradicted.add(log);
-    const sample = await this.#reads.run(() => this.#endOf(log));
-    if (sample !== undefined) await this.#compare({ ...sample, isPrefix: true });
-    this.#contradicted.delete(log);
+    await this.#compareEnd(log, true);
   }
 
   /** Serves `DescribeRange`. A challenge is only a reason to ask the others, because the caller may be faulty. */
@@ -130,10 +119,11 @@ export class ReplicaComparison {
     if (!this.#disputes.has(sample.log)) void this.#settle(sample, dispute, () => false);
   }
 
-  async #compareEnd(log: PartitionLog): Promise<boolean> {
+  async #compareEnd(log: PartitionLog, isPrefix = false): Promise<boolean> {
     if (this.#peersOf(log).length === 0) return false;
-    const sample = await this.#reads.run(() => this.#endOf(log));
-    if (sample === undefined) return true;
+    const end = await this.#reads.run(() => this.#endOf(log));
+    if (end === undefined || (end.range.offset === end.range.endOffset && !isPrefix)) return true;
+    const sample = { ...end, isPrefix };
     const dispute = await this.#vote(sample, 'together');
     const deadlineMs = this.#nowMs + thirdReplicaWaitMs;
     // Without a third replica, the log that consumers have read prevails.
@@ -154,7 +144,7 @@ export class ReplicaComparison {
     const isKnown = known?.endOffset === logEndOffset && known.offset >= earliest && known.offset <= from;
     const digest = isKnown ? known : await digestOf(log, from, logEndOffset);
     const epochEnds = leaderEpochs.entries.slice(-epochsMax).map(({ startOffset }) => startOffset - 1);
-    return digest === undefined || digest.isEmpty ? undefined : this.#sampleOf(log, digest, epochEnds);
+    return digest && this.#sampleOf(log, digest, epochEnds);
   }
 
   #sampleOf(log: PartitionLog, { offset, endOffset, value }: BatchDigest, more: readonly number[]): Sample {
@@ -228,12 +218,19 @@ export class ReplicaComparison {
     const other = await this.#requests[how === 'together' ? 'together' : 'alone'](brokerId, request);
     if (other === undefined) return 'unknown';
     sample.isAnswered = true;
-    return compareRange(range, own, other, sample.isPrefix);
+    return compareRange(range, own, other, sample.isPrefix || isContinued(sample, other));
   }
 
   get #nowMs(): number {
     return this.#options.runtime.clock.monotonicMs();
   }
+}
+
+/** Whether a challenged log has the last epoch of the other log only later, and so takes that log for its prefix. */
+function isContinued({ log, own, isChallenge }: Sample, other: RangeDescription): boolean {
+  const theirs = other.epochs.at(-1) ?? -1;
+  if (!isChallenge || theirs <= (own.epochs.at(-1) ?? -1)) return false;
+  return log.leaderEpochs.entries.some(({ epoch }) => epoch === theirs);
 }
 
 /** The damage names no segment, because all files that were derived from the wrong batches must be replaced too. */
