@@ -74,6 +74,14 @@ export const identityMutants: readonly Mutant[] = [
       'this.hasProofs = content?.hasProofs;',
     ],
   ]),
+  ...mutantsOf('row 61', `${broker}log/compaction/cleaner.faults.test.ts`, [
+    [
+      'lose-a-proof-in-a-swap',
+      'log/files/file-proofs.ts',
+      'names.map((name) => (name.endsWith(swapSuffix) ? name.slice(0, -swapSuffix.length) : name)),',
+      'names,',
+    ],
+  ]),
   ...mutantsOf('row 98', 'tests/simulation/storage/unproven-segments.test.ts', [
     [
       'elect-an-unproven-segment',

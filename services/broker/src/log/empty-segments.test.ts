@@ -32,6 +32,7 @@ async function withEmptySegment(origin: Origin) {
   foreign.writeInt32BE(1, 12);
   const replace = (): void => world.node.disk.writeAtRest(world.pathsWith('.log').at(-1) as string, foreign);
   const lose = (suffix: string): void => {
+    world.losesProofs = true;
     for (const path of world.pathsWith(suffix)) world.node.disk.loseFile(path);
   };
   const after = async (stop: Stop, damage = (): void => {}): Promise<PartitionLog> => {

@@ -21,7 +21,8 @@ async function dirtyWorld(seed: string): Promise<{ world: LogWorld; log: Partiti
   world.tailBytes = 0;
   await world.complete(log.leaderEpochs.assign(0, 0));
   for (let i = 0; i < 40; i++) {
-    const records = [{ key: `k${i % 5}`, value: `${i}`.padEnd(50 + (i % 3) * 40, '.') }];
+    // Some keys are never replaced, so that a cleaned segment can begin with its original batch.
+    const records = [{ key: i % 7 === 0 ? `once-${i}` : `k${i % 5}`, value: `${i}`.padEnd(50 + (i % 3) * 40, '.') }];
     log.appendAsLeader(keyedBatch(records, { compression: i % 2 === 0 ? 'none' : 'lz4' }), 0, 0);
   }
   await world.complete(log.flush());

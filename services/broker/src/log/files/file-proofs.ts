@@ -4,6 +4,7 @@ import type { LeaderEpochs } from '../leader-epochs.ts';
 import type { EndOffset } from '../log-types.ts';
 import { logSuffix, type Segment, segmentName } from '../segment/segment.ts';
 import type { SegmentList } from '../segment/segment-list.ts';
+import { swapSuffix } from '../segment/segment-swap.ts';
 import { readIfExists } from './checkpoint-file.ts';
 import { MarkerFiles } from './marker-files.ts';
 
@@ -101,7 +102,10 @@ export class FileProofs extends MarkerFiles {
   /** Removes the marker files of other logs, and those whose file is gone. */
   static async load(options: FileProofsOptions, names: readonly string[]): Promise<FileProofs> {
     const proofs = new FileProofs(options);
-    const present = new Set(names);
+    // Recovery finishes an interrupted swap later, and the cleaned segment keeps the proof of the one that it replaces.
+    const present = new Set(
+      names.map((name) => (name.endsWith(swapSuffix) ? name.slice(0, -swapSuffix.length) : name)),
+    );
     const obsolete: string[] = [];
     for (const name of names) {
       const [, file, logId, epoch, checksum] = markPattern.exec(name) ?? [];
