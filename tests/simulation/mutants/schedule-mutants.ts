@@ -32,7 +32,7 @@ export const scheduleMutants: readonly Mutant[] = [
   {
     name: 'deliver-by-the-own-clock',
     file: `${schedules}schedule-clock.ts`,
-    line: 'if (steadyMs - confirmedMs >= skewMsMax) return steadyMs;',
+    line: 'if (steadyMs - confirmedMs >= skewMsMax) return Math.min(steadyMs, clock.lastAgreedMs() ?? steadyMs);',
     wrong: 'if (steadyMs > confirmedMs) return steadyMs;',
     guard: 'D2',
     workload: 'schedules',

@@ -52,6 +52,13 @@ export class CheckedClock implements Clock {
     return this.#offsets && Math.floor(this.#offsets.earliestMs + this.host.monotonicMs());
   }
 
+  /** The present time according to the last comparison that left no doubt. */
+  lastAgreedMs(): number | undefined {
+    return this.#certainOffsetMs === undefined
+      ? undefined
+      : Math.floor(this.#certainOffsetMs + this.host.monotonicMs());
+  }
+
   /** The clock for delays, which a late time would prolong. It follows neither a jump nor a single witness. */
   readonly steady: Clock = {
     monotonicMs: () => this.host.monotonicMs(),

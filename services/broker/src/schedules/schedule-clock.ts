@@ -19,8 +19,9 @@ export class ScheduleClock {
     const confirmedMs = clock.confirmedMs();
     if (confirmedMs === undefined) return Math.floor(agreedMs);
     const steadyMs = Math.floor(clock.steady.wallMs());
-    // A single witness that is far behind must not stop all deliveries.
-    if (steadyMs - confirmedMs >= skewMsMax) return steadyMs;
+    // A single witness that is far behind must not stop all deliveries. Nobody then confirms the host's clock, which
+    // may have been set ahead since the clocks last agreed.
+    if (steadyMs - confirmedMs >= skewMsMax) return Math.min(steadyMs, clock.lastAgreedMs() ?? steadyMs);
     return Math.abs(steadyMs - confirmedMs) < latencyMsMax && this.#witnesses.isOneHost ? steadyMs : confirmedMs;
   }
 
