@@ -26,3 +26,13 @@ test.each(['own', 'other'])('D2: two hosts deliver nothing early, however the %s
     }
   }
 });
+
+test('deliveries continue while the only witness is far behind', () => {
+  let elapsedMs = 0;
+  const clock = new CheckedClock({ monotonicMs: () => elapsedMs, wallMs: () => trueMs + elapsedMs });
+  const witnesses = { clock, agreedMs: () => clock.confirmedMs() ?? 0, isOneHost: false };
+  clock.compare([trueMs]);
+  clock.compare([trueMs - 691_200_000]);
+  elapsedMs = 3_600_000;
+  expect(new ScheduleClock(witnesses as CleanupWitnesses).reachedMs()).toBe(trueMs + elapsedMs);
+});
