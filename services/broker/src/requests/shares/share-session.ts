@@ -70,6 +70,7 @@ export function keyOf({ topicId, partition }: PartitionId): string {
  */
 export class ShareSession implements Holder, Expiring {
   readonly groupId: string;
+  readonly memberId: string;
   readonly isWorker: boolean;
   readonly writesDeadLetters: boolean;
   readonly isolatesCrashes: boolean;
@@ -105,6 +106,7 @@ export class ShareSession implements Holder, Expiring {
     this.#leader = leader;
     this.#authorizer = authorizer;
     this.groupId = member.groupId;
+    this.memberId = member.memberId;
     this.isWorker = member.isWorker;
     this.writesDeadLetters = member.writesDeadLetters;
     this.isolatesCrashes = (member.revision ?? 0) >= 1;

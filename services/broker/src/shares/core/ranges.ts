@@ -9,6 +9,7 @@ export interface Span {
 
 /** A share session, as the owner of locks. */
 export interface Holder {
+  readonly memberId?: string;
   /** A member that uses gRPC. It renews its locks, so an expired lock means that it has crashed or stalled. */
   readonly isWorker: boolean;
   /** A worker that reports when a job runs alone, so that a crash need not cost its other jobs an attempt. */
