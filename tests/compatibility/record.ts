@@ -61,11 +61,12 @@ async function writeAndCrash(dataDirectory: string): Promise<void> {
   await using postgres = await PostgresServer.start();
   await using cluster = await restoreCluster(dataDirectory, programFlags);
   writeLines('routes', await currentRoutes(cluster));
-  const { pid, nodes } = successOf(await askControl(dataDirectory, { command: 'status' }), dataDirectory);
   await runProgram({ project, version, mode: 'write', data, cluster, postgres });
+  // The program may have killed a node.
+  const { pid, nodes } = successOf(await askControl(dataDirectory, { command: 'status' }), dataDirectory);
   // A suspended process cannot react to the end of another one.
   for (const signal of ['SIGSTOP', 'SIGKILL'])
-    for (const each of [...nodes.map((node) => node.pid as number), pid]) process.kill(each, signal);
+    for (const each of [...nodes.flatMap((node) => node.pid ?? []), pid]) process.kill(each, signal);
 }
 
 function writeLines(name: string, lines: readonly string[]): void {
