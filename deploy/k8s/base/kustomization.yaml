@@ -26,4 +26,4 @@ labels:
 
 images:
   - name: naru
-    newTag: 0.8.0
+    newTag: 0.9.0

@@ -29,7 +29,7 @@ interface KafkaContainer {
 
 /** The package chooses its commands by the tag of the image. */
 const modes = [
-  { tag: '0.8.0', isKraft: false, isSecured: true },
+  { tag: '0.9.0', isKraft: false, isSecured: true },
   { tag: '7.2.2', isKraft: true, isSecured: false },
   { tag: '8.0.0', isKraft: true, isSecured: true },
 ];
