@@ -13,7 +13,9 @@ import type {
   SnapshotMeta,
   Standing,
   Term,
+  View,
 } from './types.ts';
+import { emptyView } from './view.ts';
 
 export interface CoreOptions {
   readonly id: NodeId;
@@ -46,12 +48,16 @@ export class RaftCore {
   /** 0 if this node does not take part in recovery. */
   readonly incarnation: number;
   standing: Standing;
+  /** Not stored, because a restarted node receives it again before it is confirmed. */
+  view: View = emptyView;
   /** Ticks without a leader since startup. */
   ticksWaited = 0;
   /** A candidate has reported a non-empty log, so the cluster is not new. */
   hasSeenEntries = false;
   /** The remaining ticks during which a simple majority, confirmed or not, may elect this node. */
   forcedTicks = 0;
+  /** During these ticks, the votes of replaced processes count too. */
+  countsReplaced = false;
   /** This node lets the other voters campaign first. */
   isReluctant = false;
 
@@ -104,7 +110,8 @@ export class RaftCore {
   }
 
   get self(): Sender {
-    return { incarnation: this.incarnation, standing: this.standing };
+    const { incarnation, standing, view } = this;
+    return incarnation === 0 ? { incarnation, standing } : { incarnation, standing, view };
   }
 
   shortenElectionTimeout(): void {

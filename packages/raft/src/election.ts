@@ -4,6 +4,7 @@ import { becomeLeader } from './leader.ts';
 import { isVoter, membersOf, voteResult } from './quorum.ts';
 import { senderOf } from './recovery.ts';
 import type { NodeId, Sender, VoteRequest, VoteResponse } from './types.ts';
+import { isConfirmedIn, isReplacedIn, newestView } from './view.ts';
 
 /**
  * The number of election timeouts that nodes with empty logs wait for the other voters before bootstrapping a new
@@ -90,15 +91,16 @@ export function refusesByLease(core: RaftCore, request: VoteRequest): boolean {
 
 export function handleVoteRequest(core: RaftCore, request: VoteRequest): void {
   const { kind, from, term, lastIndex, lastTerm } = request;
-  // An unconfirmed candidate may have led this term and forgotten it, and would write other entries under it (row 70).
-  const isRepeated = core.vote === from && senderOf(request).standing === 'confirmed';
+  // The vote may have gone to another incarnation, which would write other entries under this term (row 70).
+  const isRepeated = core.vote === from && request.sender === undefined;
   const free = isRepeated || (core.vote === 0 && core.leader === 0) || (kind === 'pre-vote' && term > core.term);
   const granted = free && core.log.isUpToDate(lastIndex, lastTerm);
   if (lastIndex > 0) core.hasSeenEntries = true;
+  const candidate = request.sender && { candidate: request.sender.incarnation };
+  const answer = { from: core.id, to: from, reject: !granted, ...candidate };
   if (kind === 'pre-vote') {
     // A granted pre-vote carries the requested term. A rejected pre-vote carries the term of this node.
-    const answer = { kind: 'pre-vote-response', from: core.id, to: from, reject: !granted } as const;
-    core.send({ ...answer, term: granted ? term : core.term });
+    core.send({ kind: 'pre-vote-response', ...answer, term: granted ? term : core.term });
     if (granted && yieldsTo(core, request)) core.becomeFollower(core.term, 0);
     // An election with missing or unconfirmed voters may need every vote, and then only the longest log can win.
     const isEager = core.options.ordersCampaigns || core.standing !== 'confirmed';
@@ -110,7 +112,7 @@ export function handleVoteRequest(core: RaftCore, request: VoteRequest): void {
     core.vote = from;
     core.electionElapsed = 0;
   }
-  core.sendAfterSync({ kind: 'vote-response', from: core.id, to: from, term: core.term, reject: !granted });
+  core.sendAfterSync({ kind: 'vote-response', ...answer, term: core.term });
 }
 
 /** Two simultaneous pre-candidates with equal logs would grant each other's pre-votes, and then split the vote. */
@@ -121,6 +123,7 @@ function yieldsTo(core: RaftCore, { from, lastIndex, lastTerm }: VoteRequest): b
 }
 
 export function handleVoteResponse(core: RaftCore, response: VoteResponse): void {
+  if ((response.candidate ?? core.incarnation) !== core.incarnation) return;
   const awaited =
     response.kind === 'vote-response'
       ? core.role === 'candidate'
@@ -142,7 +145,8 @@ function recordVote(core: RaftCore, from: NodeId, granted: boolean, voter: Sende
   }
   if (result !== 'won') return;
   if (restsOnOwnVoters(core) && core.options.trustsVoters?.() === false) return;
-  if ([...core.supporters.values()].every(({ standing }) => standing === 'confirmed')) core.forcedTicks = 0;
+  const view = newestView(core.supporters.values());
+  if ([...core.supporters].every(([id, sender]) => isConfirmedIn(view, id, sender))) core.forcedTicks = 0;
   if (core.role === 'pre-candidate') campaign(core, 'vote');
   else becomeLeader(core);
 }
@@ -163,9 +167,11 @@ function isSecondDamaged(core: RaftCore, voter: Sender): boolean {
 
 /** Whether the vote of `node` may complete a simple majority. True for a voter that has not responded yet. */
 function countsFully(core: RaftCore, node: NodeId): boolean {
-  if (core.forcedTicks > 0) return true;
-  const standing = core.supporters.get(node)?.standing ?? 'confirmed';
-  return standing === 'confirmed' || (standing === 'unconfirmed' && mayBootstrap(core));
+  const voter = core.supporters.get(node);
+  if (voter === undefined) return true;
+  const view = newestView(core.supporters.values());
+  if (core.forcedTicks > 0) return core.countsReplaced || !isReplacedIn(view, node, voter);
+  return isConfirmedIn(view, node, voter) || (voter.standing === 'unconfirmed' && mayBootstrap(core));
 }
 
 /** A majority with empty logs bootstraps a new cluster, unless another voter reports entries in time. */

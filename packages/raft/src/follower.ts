@@ -1,6 +1,6 @@
 import { assert } from '@naru/runtime';
 import type { RaftCore } from './core.ts';
-import { acceptConfirmation, checkCommitted } from './recovery.ts';
+import { acceptConfirmation, acceptView, checkCommitted } from './recovery.ts';
 import type { AppendRequest, Heartbeat, InstallSnapshot, LogIndex, NodeId } from './types.ts';
 
 /** Handling of the messages that a node receives from its leader. */
@@ -15,6 +15,7 @@ function follow(core: RaftCore, leader: NodeId): void {
 
 export function handleAppend(core: RaftCore, request: AppendRequest): void {
   follow(core, request.from);
+  acceptView(core, request);
   const { log } = core;
   const reach = request.previousIndex + request.entries.length;
   if (request.previousIndex <= log.commit) {
@@ -58,6 +59,7 @@ function rejectAppend(core: RaftCore, request: AppendRequest): void {
 
 export function handleHeartbeat(core: RaftCore, heartbeat: Heartbeat): void {
   follow(core, heartbeat.from);
+  acceptView(core, heartbeat);
   if (heartbeat.sender === undefined && heartbeat.commit > core.log.lastIndex) {
     // A leader of an earlier release never resends acknowledged entries. A new term resets its replication progress.
     core.becomeFollower(core.term + 1, 0);

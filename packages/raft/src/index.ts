@@ -10,3 +10,4 @@ export { Raft } from './raft.ts';
 export { DivergedLogError } from './recovery.ts';
 export type { Proposal, RaftOptions, RaftStatus, ReadRequest } from './requests.ts';
 export * from './types.ts';
+export { isReplacedIn } from './view.ts';

@@ -11,8 +11,6 @@ export function becomeLeader(core: RaftCore): void {
   assert(core.role === 'candidate', 'only a candidate becomes leader');
   const { supporters } = core;
   core.reset(core.term);
-  // The election has shown that this log contains every committed entry.
-  core.standing = 'confirmed';
   core.forcedTicks = 0;
   core.role = 'leader';
   core.leader = core.id;
@@ -22,6 +20,8 @@ export function becomeLeader(core: RaftCore): void {
   // committed.
   appendOwn(core, 'noop', new Uint8Array());
   noteVoters(core, supporters);
+  // The election has shown that this log contains every committed entry.
+  core.standing = 'confirmed';
 }
 
 /** Keeps one `Progress` for each member of the latest configuration. */

@@ -33,6 +33,8 @@ export class Progress {
   recentlyActive = false;
   /** The incarnation of the follower that this progress describes. */
   incarnation = 0;
+  /** Another incarnation has responded. It replaces `incarnation` if it is the one that acknowledges this round. */
+  challenge: number | undefined;
   /**
    * Set while the follower is unconfirmed: the round of heartbeats that a quorum must acknowledge, and the index that
    * the follower must reach (see recovery.ts).
@@ -83,6 +85,7 @@ export class Progress {
   /** The follower has restarted, and its disk may have lost entries that it had acknowledged. */
   restarted(incarnation: number, next: LogIndex): void {
     this.incarnation = incarnation;
+    this.challenge = undefined;
     this.recovery = undefined;
     if (this.match === 0) return;
     this.match = 0;

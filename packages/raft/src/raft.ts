@@ -37,6 +37,7 @@ import {
   type SnapshotMeta,
   type Standing,
   type Term,
+  type View,
 } from './types.ts';
 
 /**
@@ -93,6 +94,9 @@ export class Raft {
   }
   get standing(): Standing {
     return this.#core.standing;
+  }
+  get view(): View {
+    return this.#core.view;
   }
   /** On a leader, the index of the empty entry that starts its term; 0 on other nodes. */
   get termStart(): LogIndex {
@@ -177,10 +181,12 @@ export class Raft {
   /**
    * Campaigns with a simple majority, whether or not its members are confirmed. The caller must either have other
    * evidence that this log is complete, or accept the loss of committed entries that no member of the majority holds.
+   * A replaced process counts only with `countsReplaced`, because its replacement may be part of another majority.
    */
-  forceElection(): void {
+  forceElection(countsReplaced: boolean): void {
     const core = this.#core;
     if (core.leader !== 0 || core.role === 'candidate') return;
+    core.countsReplaced = countsReplaced || (core.countsReplaced && core.forcedTicks > 0);
     core.forcedTicks = 2 * core.options.electionTicks;
     this.campaign();
   }

@@ -1,7 +1,18 @@
 import type { RaftCore } from './core.ts';
 import type { Progress } from './progress.ts';
-import { reliableQuorumValue } from './quorum.ts';
-import type { Heartbeat, LogIndex, Message, NodeId, Sender, Term } from './types.ts';
+import { hasQuorum, membersOf, reliableQuorumValue } from './quorum.ts';
+import type {
+  AppendRequest,
+  AppendResponse,
+  Heartbeat,
+  HeartbeatResponse,
+  LogIndex,
+  Message,
+  NodeId,
+  Sender,
+  Term,
+} from './types.ts';
+import { emptyView, isConfirmedIn, newerView, newestView, openView, withMember } from './view.ts';
 
 /**
  * Recovery from a disk that has lost votes or entries (row 70).
@@ -10,9 +21,10 @@ import type { Heartbeat, LogIndex, Message, NodeId, Sender, Term } from './types
  * Elections, commits and reads that depend on an unconfirmed node need one more voter (`reliableQuorumValue`). The
  * leader confirms a node in three steps, similar to the recovery protocol of Viewstamped Replication:
  *
- * 1. The leader sees a new incarnation of the node and discards the acknowledgements of earlier incarnations.
+ * 1. The leader sees a new incarnation of the node. It discards the acknowledgements of the earlier incarnation, and
+ *    removes that incarnation from its view (view.ts).
  * 2. A quorum acknowledges a heartbeat that was sent after step 1. The node has therefore not helped to elect a later
- *    leader.
+ *    leader, and an earlier incarnation that still runs cannot do so any more.
  * 3. The node acknowledges the log as it was in step 1, which contains every entry that the node may have lost.
  */
 
@@ -40,49 +52,97 @@ export function acknowledgedRound(core: RaftCore): number {
   return leaderQuorumValue(core, (node) => (node === core.id ? core.reads.round : core.reads.acknowledgedBy(node)));
 }
 
-/** Step 1. Called for every response that the leader receives. */
-export function noteSender(core: RaftCore, progress: Progress, { incarnation, standing }: Sender): void {
-  if (incarnation === progress.incarnation) return;
-  progress.restarted(incarnation, core.log.lastIndex + 1);
-  if (standing !== 'confirmed') progress.recovery = { round: core.reads.requestRound(), index: core.log.lastIndex };
+/**
+ * Step 1. Called for every response that the leader receives. Returns false if the response is to be ignored.
+ *
+ * A replaced process that wakes up responds to the messages in its buffers. Another incarnation must therefore
+ * acknowledge a new round, which shows that the leader's messages reach it now.
+ */
+export function noteSender(core: RaftCore, progress: Progress, response: AppendResponse | HeartbeatResponse): boolean {
+  const sender = senderOf(response);
+  const meetsChallenge =
+    response.kind === 'heartbeat-response' && response.readContext >= (progress.challenge ?? Number.POSITIVE_INFINITY);
+  if (sender.incarnation === progress.incarnation) {
+    if (meetsChallenge) progress.challenge = undefined;
+    return true;
+  }
+  if (progress.incarnation !== 0 && !meetsChallenge) {
+    progress.challenge ??= core.reads.requestRound();
+    return false;
+  }
+  progress.restarted(sender.incarnation, core.log.lastIndex + 1);
+  if (!admit(core, response.from, sender)) {
+    progress.recovery = { round: core.reads.requestRound(), index: core.log.lastIndex };
+  }
+  return true;
 }
 
-/** Steps 1 and 2 for the voters of a new leader. The election itself formed a quorum after these voters started. */
+/** Returns true if `sender` is confirmed already. Otherwise no process is the member `id` until step 3. */
+function admit(core: RaftCore, id: NodeId, sender: Sender): boolean {
+  const isConfirmed = isConfirmedIn(core.view, id, sender);
+  core.view = withMember(core.view, id, isConfirmed ? sender.incarnation : undefined);
+  return isConfirmed;
+}
+
+/** Starts the view of a new leader, and performs step 1 for its voters, including itself. */
 export function noteVoters(core: RaftCore, voters: ReadonlyMap<NodeId, Sender>): void {
-  for (const [id, { incarnation, standing }] of voters) {
+  const { configuration } = core.log;
+  const newest = newestView(voters.values());
+  const confirmed = [...voters].filter(([id, sender]) => isConfirmedIn(newest, id, sender));
+  // Otherwise the election was forced or starts a cluster, and no quorum can acknowledge step 2.
+  const isReliable = reliableQuorumValue(configuration, (id) => Number(voters.has(id)), isAmong(confirmed)) === 1;
+  // Without a confirmed majority, all voters that knew of a replacement may have restarted.
+  let members = hasQuorum(configuration, isAmong(confirmed)) ? newest.members : emptyView.members;
+  if (!isReliable) members = new Map(confirmed.map(([id, { incarnation }]) => [id, incarnation]));
+  core.view = { term: core.term, version: 0, members };
+  for (const [id, sender] of voters) {
     const progress = core.progress.get(id);
-    if (progress === undefined || id === core.id) continue;
-    progress.incarnation = incarnation;
-    if (standing !== 'confirmed') progress.recovery = { round: 0, index: core.log.lastIndex };
+    if (progress === undefined) continue;
+    progress.incarnation = sender.incarnation;
+    if (admit(core, id, sender)) continue;
+    const round = isReliable ? core.reads.requestRound() : 0;
+    progress.recovery = { round, index: id === core.id ? 0 : core.log.lastIndex };
   }
+  confirmRecovered(core);
+}
+
+function isAmong(voters: readonly (readonly [NodeId, Sender])[]): (node: NodeId) => boolean {
+  return (node) => voters.some(([id]) => id === node);
 }
 
 /** Steps 2 and 3. Returns true if a member was confirmed. The next heartbeat notifies the member. */
 export function confirmRecovered(core: RaftCore): boolean {
   let hasConfirmed = false;
-  for (const progress of core.progress.values()) {
+  for (const [id, progress] of core.progress) {
     const { recovery, match } = progress;
     if (recovery === undefined || match < recovery.index) continue;
     if (acknowledgedRound(core) < recovery.round) continue;
     progress.recovery = undefined;
+    core.view = withMember(core.view, id, progress.incarnation);
     hasConfirmed = true;
   }
   return hasConfirmed;
 }
 
+/** Called on a follower for every heartbeat and append. */
+export function acceptView(core: RaftCore, { sender }: AppendRequest | Heartbeat): void {
+  if (core.incarnation === 0) return;
+  core.view = sender?.view ? newerView(core.view, sender.view) : openView(core.term, membersOf(core.log.configuration));
+  if (core.standing === 'confirmed' && !isConfirmedIn(core.view, core.id, core.self)) core.standing = 'unconfirmed';
+}
+
 /** Called on a follower for every heartbeat. */
 export function acceptConfirmation(core: RaftCore, heartbeat: Heartbeat): void {
-  if (core.standing === 'confirmed') return;
-  // A leader of an earlier release does not send confirmations. The best available evidence is a committed entry of its
-  // term.
-  const isConfirmed =
-    heartbeat.sender === undefined
-      ? core.log.matches(heartbeat.commit, core.term)
-      : heartbeat.confirms === core.incarnation;
-  if (!isConfirmed) return;
+  if (core.standing === 'confirmed' || !confirms(core, heartbeat)) return;
   core.standing = 'confirmed';
   // The vote of this term may be among the lost data, and it must not be given to a second candidate.
   if (core.vote === 0) core.vote = heartbeat.from;
+}
+
+function confirms(core: RaftCore, heartbeat: Heartbeat): boolean {
+  // The first releases send no confirmations. The best available evidence is a committed entry of the leader's term.
+  if (heartbeat.sender === undefined) return core.log.matches(heartbeat.commit, core.term);
+  return (heartbeat.sender.view ? core.view.members.get(core.id) : heartbeat.confirms) === core.incarnation;
 }
 
 /**

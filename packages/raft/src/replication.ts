@@ -3,7 +3,7 @@ import { isJoint } from './configuration-change.ts';
 import type { RaftCore } from './core.ts';
 import { leaveJointWhenCommitted, stepDownWhenRemoved } from './membership.ts';
 import type { Progress } from './progress.ts';
-import { acknowledgedRound, confirmRecovered, leaderQuorumValue, noteSender, senderOf } from './recovery.ts';
+import { acknowledgedRound, confirmRecovered, leaderQuorumValue, noteSender } from './recovery.ts';
 import type { AppendResponse, HeartbeatResponse, LogIndex, NodeId } from './types.ts';
 
 /** The leader's side of replication: appends, acknowledgements, commitment, heartbeats and the quorum check. */
@@ -85,8 +85,7 @@ function sendSnapshot(core: RaftCore, to: NodeId, progress: Progress): void {
 
 export function handleAppendResponse(core: RaftCore, response: AppendResponse): void {
   const progress = core.progress.get(response.from);
-  if (progress === undefined) return;
-  noteSender(core, progress, senderOf(response));
+  if (progress === undefined || !noteSender(core, progress, response)) return;
   progress.recentlyActive = true;
   if (response.reject) {
     const { rejectHintIndex, rejectHintTerm } = response;
@@ -119,8 +118,7 @@ function updateState(progress: Progress, index: LogIndex): void {
 
 export function handleHeartbeatResponse(core: RaftCore, response: HeartbeatResponse): void {
   const progress = core.progress.get(response.from);
-  if (progress === undefined) return;
-  noteSender(core, progress, senderOf(response));
+  if (progress === undefined || !noteSender(core, progress, response)) return;
   progress.recentlyActive = true;
   if (progress.retryDue) retryAppend(core, response.from, progress);
   core.reads.acknowledge(response.from, response.readContext);

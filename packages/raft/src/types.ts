@@ -56,10 +56,21 @@ export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
  */
 export type Standing = 'confirmed' | 'unconfirmed' | 'damaged';
 
+/** The confirmed processes, as the leader of `term` knew them (see view.ts). */
+export interface View {
+  readonly term: Term;
+  /** Increases with every change within the term. */
+  readonly version: number;
+  /** The incarnation of each confirmed member. */
+  readonly members: ReadonlyMap<NodeId, number>;
+}
+
 export interface Sender {
   /** A positive number that differs at each start of the node. */
   readonly incarnation: number;
   readonly standing: Standing;
+  /** The newest view that the sender has. Absent if it runs a release before 0.9.0. */
+  readonly view?: View;
 }
 
 interface Addressed {
@@ -82,6 +93,8 @@ export interface VoteRequest extends Addressed {
 export interface VoteResponse extends Addressed {
   readonly kind: 'pre-vote-response' | 'vote-response';
   readonly reject: boolean;
+  /** The incarnation that asked. The response may reach another process with the same id. */
+  readonly candidate?: number;
 }
 
 export interface AppendRequest extends Addressed {
@@ -108,7 +121,7 @@ export interface Heartbeat extends Addressed {
   readonly kind: 'heartbeat';
   readonly commit: LogIndex;
   readonly readContext: number;
-  /** The incarnation of the receiver that the leader has confirmed. */
+  /** The incarnation of the receiver that the leader has confirmed, for receivers that do not read views. */
   readonly confirms?: number;
 }
 

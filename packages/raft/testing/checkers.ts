@@ -20,12 +20,12 @@ function check(condition: boolean, invariant: string, message: () => string): vo
 
 /** Observes the whole cluster, which no single node can, and records facts that must never change. */
 export class Checkers {
-  readonly #leaderOf = new Map<Term, NodeId>();
+  readonly #leaderOf = new Map<Term, string>();
   readonly #entries = new Map<string, string>();
   readonly #committed = new Map<LogIndex, Entry>();
   readonly #chains = new Map<LogIndex, string>();
   readonly #votes = new Map<string, NodeId>();
-  readonly #durable = new Map<NodeId, HardState>();
+  readonly #durable = new Map<string, HardState>();
   #committedMax: LogIndex = 0;
 
   get committedMax(): LogIndex {
@@ -39,17 +39,14 @@ export class Checkers {
   observe(core: RaftCore): void {
     if (core.role !== 'leader') return;
     const known = this.#leaderOf.get(core.term);
-    check(
-      known === undefined || known === core.id,
-      'Z1',
-      () => `term ${core.term} has leaders ${known} and ${core.id}`,
-    );
+    const leader = `${core.id} (incarnation ${core.incarnation})`;
+    check(known === undefined || known === leader, 'Z1', () => `term ${core.term} has leaders ${known} and ${leader}`);
+    this.#leaderOf.set(core.term, leader);
     if (known === undefined) this.#leaderElected(core);
     this.#oneChangeAtATime(core);
   }
 
   #leaderElected(core: RaftCore): void {
-    this.#leaderOf.set(core.term, core.id);
     for (const [index, entry] of this.#committed) {
       if (index < core.log.firstIndex) continue;
       const found = core.log.termAt(index);
@@ -116,21 +113,21 @@ export class Checkers {
     check(enters || leaves || keeps, 'Z15', () => `${JSON.stringify(last)} is followed by ${JSON.stringify(next)}`);
   }
 
-  sent(message: Message): void {
+  sent(node: string, message: Message): void {
     if (message.kind !== 'vote-response' || message.reject) return;
-    const key = `${message.from} in ${message.term}`;
+    const key = `${node} in ${message.term}`;
     const known = this.#votes.get(key);
     check(known === undefined || known === message.to, 'Z5', () => `${key} voted for ${known} and ${message.to}`);
     this.#votes.set(key, message.to);
   }
 
   /** The node has lost its term and votes. The cluster invariants must still hold. */
-  rolledBack(node: NodeId): void {
+  rolledBack(node: string): void {
     this.#durable.delete(node);
     for (const key of this.#votes.keys()) if (key.startsWith(`${node} in `)) this.#votes.delete(key);
   }
 
-  stored(node: NodeId, hardState: HardState): void {
+  stored(node: string, hardState: HardState): void {
     const before = this.#durable.get(node);
     this.#durable.set(node, hardState);
     if (before === undefined) return;

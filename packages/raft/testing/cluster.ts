@@ -45,6 +45,7 @@ export interface ClusterOptions {
 /** One node: Raft, a disk that loses unsynced writes, and a state machine that hashes the entries it applies (Z4). */
 export class SimulatedNode {
   readonly id: NodeId;
+  readonly #name: string;
   readonly #options: ClusterOptions;
   readonly #send: (envelope: Envelope) => void;
   readonly disk: Disk = { hardState: { term: 0, vote: 0, commit: 0 }, snapshot: undefined, entries: [] };
@@ -59,12 +60,15 @@ export class SimulatedNode {
   readonly #arrived = new Map<LogIndex, string>();
   #readStarts = new Map<number, LogIndex>();
   #readContext = 0;
-  #starts = 0;
+  #starts: number;
   reads = 0;
   snapshotsInstalled = 0;
 
-  constructor(id: NodeId, options: ClusterOptions, send: (envelope: Envelope) => void) {
+  /** `machine` numbers the machines that have run this id. */
+  constructor(id: NodeId, options: ClusterOptions, send: (envelope: Envelope) => void, machine = 0) {
     this.id = id;
+    this.#name = machine === 0 ? `${id}` : `${id}.${machine}`;
+    this.#starts = machine * 10_000;
     this.#options = options;
     this.#send = send;
   }
@@ -108,7 +112,7 @@ export class SimulatedNode {
   rollBack(copy: Disk): void {
     this.crash();
     Object.assign(this.disk, copy, { entries: [...copy.entries] });
-    this.#options.checkers.rolledBack(this.id);
+    this.#options.checkers.rolledBack(this.#name);
   }
 
   receive(envelope: Envelope): void {
@@ -216,13 +220,13 @@ export class SimulatedNode {
     }
     if (ready.hardState) {
       disk.hardState = this.#options.rules.storedHardState(ready.hardState);
-      this.#options.checkers.stored(this.id, ready.hardState);
+      this.#options.checkers.stored(this.#name, ready.hardState);
     }
   }
 
   #sendAll(messages: readonly Message[]): void {
     for (const message of messages) {
-      this.#options.checkers.sent(message);
+      this.#options.checkers.sent(this.#name, message);
       this.#send({ message, chain: message.kind === 'snapshot' ? this.disk.snapshot?.chain : undefined });
     }
   }

@@ -63,6 +63,16 @@ describe('row 70: one node at a time restarts with an older copy of its disk', (
   });
 });
 
+test(`row 70: a node is replaced while its old process runs: ${seeds} seeds keep every invariant and converge`, () => {
+  let replacements = 0;
+  for (let seed = firstSeed; seed < firstSeed + seeds; seed += 1) {
+    const options = { seed, size: seed % 4 === 0 ? 5 : 3, steps: 8_000, changesMembers: seed % 3 === 0 } as const;
+    const run = () => new Simulation({ ...options, rules: soundRules, replacesNode: true }).run();
+    expect(() => (replacements += run().replacements), `seed ${seed}`).not.toThrow();
+  }
+  expect(replacements).toBeGreaterThan(seeds);
+});
+
 describe('the checkers detect a node that breaks a rule', () => {
   for (const rules of [leaderCountsItselfBeforeSync, promisesBeforeSync, forgetsItsVote, readsWithoutQuorum]) {
     test(rules.name, () => {

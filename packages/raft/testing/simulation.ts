@@ -12,6 +12,8 @@ export interface SimulationOptions {
   readonly changesMembers: boolean;
   /** One node at a time restarts with an older copy of its disk. With `trusted`, nodes still rely on their disks. */
   readonly olderDisks?: 'recovered' | 'trusted';
+  /** Node 1 is replaced on other machines while its old processes run on. Each peer reaches any one of them. */
+  readonly replacesNode?: boolean;
 }
 
 /** Counts of events in a run. A run without events proves nothing. */
@@ -23,11 +25,18 @@ export interface SimulationReport {
   readonly crashes: number;
   readonly configurations: number;
   readonly rollbacks: number;
+  readonly replacements: number;
+}
+
+interface Transit extends Envelope {
+  readonly source: SimulatedNode;
+  readonly target: SimulatedNode;
 }
 
 /** Messages in flight; above this the oldest are lost. */
 const networkMessagesMax = 200;
 const healRoundsMax = 3_000;
+const replacementsMax = 2;
 
 /**
  * A cluster with every kind of fault: messages are lost, duplicated and reordered, links fail in one direction, nodes
@@ -36,9 +45,14 @@ const healRoundsMax = 3_000;
 export class Simulation {
   readonly #options: SimulationOptions;
   readonly #random: Prng;
-  readonly #nodes: SimulatedNode[];
+  /** One machine for each id, in the order of the ids, and then the replacements. */
+  readonly #nodes: SimulatedNode[] = [];
+  readonly #ids: readonly NodeId[];
+  readonly #clusterOptions: ClusterOptions;
+  /** The machine that a peer reaches as node 1, if that is not the first one. */
+  readonly #routes = new Map<NodeId, SimulatedNode>();
   readonly #checkers = new Checkers();
-  #network: Envelope[] = [];
+  #network: Transit[] = [];
   #cut = new Set<string>();
   #proposals = 0;
   #crashes = 0;
@@ -56,23 +70,27 @@ export class Simulation {
     const spare = options.changesMembers ? [options.size + 1, options.size + 2] : [];
     const configuration: Configuration = { voters: members, outgoing: [], learners: [] };
     const nodes = [...members, ...spare];
-    const clusterOptions: ClusterOptions = {
+    this.#ids = nodes;
+    this.#clusterOptions = {
       nodes,
       configuration,
       rules: options.rules,
       random: this.#random,
       checkers: this.#checkers,
       ordersCampaigns: options.seed % 5 !== 0,
-      recovers: options.olderDisks === 'recovered',
+      recovers: options.olderDisks === 'recovered' || options.replacesNode === true,
       limits: { appendBytesMax: 24, inflightAppendsMax: 4, applyEntriesMax: 3 },
     };
-    this.#nodes = nodes.map((id) => new SimulatedNode(id, clusterOptions, (envelope) => this.#send(envelope)));
+    for (const id of nodes) this.#addMachine(id, 0);
     this.#copies = this.#nodes.map((node) => [node.copyDisk()]);
     for (const node of this.#nodes) node.start();
   }
 
   run(): SimulationReport {
-    for (let step = 0; step < this.#options.steps; step += 1) this.#event();
+    for (let step = 0; step < this.#options.steps; step += 1) {
+      if (this.#options.replacesNode) this.#eventWithReplacements();
+      else this.#event();
+    }
     this.#heal();
     return {
       committed: this.#checkers.committedMax,
@@ -82,20 +100,31 @@ export class Simulation {
       crashes: this.#crashes,
       configurations: this.#configurations,
       rollbacks: this.#rollbacks,
+      replacements: this.#replacements,
     };
   }
 
-  #send(envelope: Envelope): void {
-    if (this.#network.length >= networkMessagesMax) this.#lose(this.#network.shift() as Envelope);
-    this.#network.push(envelope);
+  get #replacements(): number {
+    return this.#nodes.length - this.#ids.length;
   }
 
-  #lose({ message }: Envelope): void {
-    if (message.kind === 'snapshot') this.#node(message.from).raft?.reportSnapshot(message.to, false);
+  #addMachine(id: NodeId, machine: number): SimulatedNode {
+    const node = new SimulatedNode(id, this.#clusterOptions, (envelope) => this.#send(node, envelope), machine);
+    this.#nodes.push(node);
+    return node;
   }
 
-  #node(id: NodeId): SimulatedNode {
-    return this.#nodes[id - 1] as SimulatedNode;
+  #send(source: SimulatedNode, envelope: Envelope): void {
+    if (this.#network.length >= networkMessagesMax) this.#lose(this.#network.shift() as Transit);
+    this.#network.push({ ...envelope, source, target: this.#reachedBy(source.id, envelope.message.to) });
+  }
+
+  #lose({ source, message }: Transit): void {
+    if (message.kind === 'snapshot') source.raft?.reportSnapshot(message.to, false);
+  }
+
+  #reachedBy(from: NodeId, to: NodeId): SimulatedNode {
+    return (to === 1 ? this.#routes.get(from) : undefined) ?? (this.#nodes[to - 1] as SimulatedNode);
   }
 
   #event(): void {
@@ -115,6 +144,17 @@ export class Simulation {
     else this.#changeMembers(node);
   }
 
+  /** Other faults are rarer, because an old process that restarts no longer claims to be confirmed. */
+  #eventWithReplacements(): void {
+    const dice = this.#random.int(1000);
+    const node = this.#random.pick(this.#nodes);
+    if (dice < 2) this.#replaceOrReroute();
+    else if (dice < 550) this.#deliver();
+    else if (dice < 770) this.#tick(node);
+    else if (dice < 920) node.finishWrite();
+    else this.#event();
+  }
+
   #tick(node: SimulatedNode): void {
     node.raft?.tick();
     node.work();
@@ -125,11 +165,11 @@ export class Simulation {
     const random = this.#random;
     // Usually the oldest message, sometimes a random one.
     const at = random.chance(0.7) ? 0 : random.int(this.#network.length);
-    const envelope = this.#network[at] as Envelope;
+    const envelope = this.#network[at] as Transit;
     if (!random.chance(0.05)) this.#network.splice(at, 1);
     const { from, to } = envelope.message;
-    if (random.chance(0.05) || this.#cut.has(`${from}→${to}`) || !this.#node(to).raft) this.#lose(envelope);
-    else this.#node(to).receive(envelope);
+    if (random.chance(0.05) || this.#cut.has(`${from}→${to}`) || !envelope.target.raft) this.#lose(envelope);
+    else envelope.target.receive(envelope);
   }
 
   #propose(): void {
@@ -153,12 +193,43 @@ export class Simulation {
     copies.push(node.copyDisk());
     const victim = this.#victim;
     const isOnlyVictim = victim === undefined || victim === node || victim.raft?.standing === 'confirmed';
-    // Until every node has entries, a majority with empty logs may start a new cluster.
-    const hasBegun = this.#nodes.slice(0, this.#options.size).every(({ disk }) => disk.hardState.commit > 0);
-    if (!isOnlyVictim || !hasBegun) return;
+    if (!isOnlyVictim || !this.#hasBegun) return;
     this.#victim = node;
     this.#rollbacks += 1;
     node.rollBack(this.#random.pick(copies));
+  }
+
+  /** Until every node has entries, a majority with empty logs may start a new cluster. */
+  get #hasBegun(): boolean {
+    return this.#nodes.slice(0, this.#options.size).every(({ disk }) => disk.hardState.commit > 0);
+  }
+
+  /** Alternates between one machine for all peers, and a partition in which each side reaches its own machine. */
+  #replaceOrReroute(): void {
+    if (!this.#hasBegun) return;
+    const random = this.#random;
+    const peers = this.#ids.slice(1);
+    const reached = new Set(peers.map((id) => this.#reachedBy(id, 1)));
+    const others = this.#nodes.filter((node) => node.id === 1 && !reached.has(node));
+    const isNew = this.#replacements < replacementsMax && (others.length === 0 || random.chance(0.2));
+    const target = isNew ? this.#replace() : random.pick(others);
+    const isSplit = reached.size === 1 && random.chance(0.8);
+    const moved = peers.filter(() => !isSplit || random.chance(0.5));
+    for (const id of moved) this.#routes.set(id, target);
+    this.#cut.clear();
+    if (random.chance(0.2)) return;
+    for (const from of peers) {
+      for (const to of peers) if (moved.includes(from) !== moved.includes(to)) this.#cut.add(`${from}→${to}`);
+    }
+  }
+
+  /** Starts node 1 on a new machine, with an empty disk or a copy. */
+  #replace(): SimulatedNode {
+    const machines = this.#nodes.filter(({ id }) => id === 1);
+    const replacement = this.#addMachine(1, machines.length);
+    if (this.#random.chance(0.5)) replacement.rollBack(this.#random.pick(machines).copyDisk());
+    replacement.start();
+    return replacement;
   }
 
   #restartOne(): void {
@@ -187,7 +258,7 @@ export class Simulation {
 
   #changeMembers(node: SimulatedNode): void {
     if (!this.#options.changesMembers || node.raft === undefined) return;
-    const ids = this.#nodes.map(({ id }) => id).filter(() => this.#random.chance(0.7));
+    const ids = this.#ids.filter(() => this.#random.chance(0.7));
     const learners = ids.filter(() => this.#random.chance(0.2));
     const voters = ids.filter((id) => !learners.includes(id));
     if (voters.length < 3) return;
@@ -198,10 +269,15 @@ export class Simulation {
   /** Liveness: after the faults stop, a leader is elected and every member receives the whole log. */
   #heal(): void {
     this.#cut.clear();
+    if (this.#options.replacesNode) {
+      // Any of the machines can be the member, while the others keep sending.
+      const member = this.#random.pick(this.#nodes.filter(({ id }) => id === 1));
+      for (const id of this.#ids) this.#routes.set(id, member);
+    }
     for (const node of this.#nodes) if (node.raft === undefined) node.start();
     for (let round = 0; round < healRoundsMax; round += 1) {
       for (const node of this.#nodes) this.#tick(node);
-      for (const envelope of this.#network.splice(0)) this.#node(envelope.message.to).receive(envelope);
+      for (const envelope of this.#network.splice(0)) envelope.target.receive(envelope);
       for (const node of this.#nodes) node.finishWrite();
       if (round % 50 === 0) this.#propose();
       if (round % 50 === 49 && this.#converged()) return;
@@ -216,7 +292,7 @@ export class Simulation {
     if (status === undefined || status.commitIndex < this.#checkers.committedMax) return false;
     if (status.configuration.outgoing.length > 0 || status.commitIndex !== status.lastIndex) return false;
     const { voters, learners } = status.configuration;
-    return [...voters, ...learners].every((id) => this.#node(id).applied === status.commitIndex);
+    return [...voters, ...learners].every((id) => this.#reachedBy(1, id).applied === status.commitIndex);
   }
 }
 

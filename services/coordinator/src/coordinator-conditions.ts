@@ -146,6 +146,13 @@ export class CoordinatorHealth {
 function withoutLeader(log: ReplicatedLog, check: VoterCheck, waitMsMax: number): string | undefined {
   const { leader, members, nodeId, standing } = log.status();
   if (leader !== 0) return undefined;
+  const { witness, replacedPeers: [replaced] = [] } = log.duplicates ?? {};
+  if (witness !== undefined) {
+    return (
+      `another process is coordinator ${nodeId}, according to coordinator ${witness}: stop this one; ` +
+      'if this is the right one, stop the other, and make its address in members point here'
+    );
+  }
   const voters = members.filter(({ voter }) => voter);
   if (!voters.some(({ id }) => id === nodeId)) {
     return 'waiting to be added to the quorum: run naru coordinator add with its file, or stop it if it was removed';
@@ -155,6 +162,13 @@ function withoutLeader(log: ReplicatedLog, check: VoterCheck, waitMsMax: number)
   const running = voters.filter(({ id }) => !unreachable.some((peer) => peer.id === id)).length;
   const needed = recoveryQuorum(voters.length);
   const override = "run 'naru coordinator elect --config FILE', which loses changes that no running coordinator holds";
+  if (replaced !== undefined) {
+    const { id, address } = replaced;
+    return (
+      `the coordinators have no leader, and brokers wait: coordinator ${id} at ${address} was replaced by another ` +
+      `process; stop the old one and correct that address or, if the replacement is lost, ${override}`
+    );
+  }
   if (running >= majority && check.objection !== undefined) return check.objection;
   if (running >= majority && running < needed) {
     const end = `the wait ends after ${waitMsMax} ms, unless a broker has seen a change that the majority lacks; `;

@@ -44,11 +44,16 @@ const raftEnvelope: fc.Arbitrary<quorum.RaftEnvelope> = fc.record({
   clusterId: text,
   fromAddress: text,
   message: fc.record({
-    ...quorum.RaftMessage.decode(new Uint8Array(0)),
     kind: fc.constantFrom(...Object.values(quorum.RaftMessage_Kind)).filter((kind) => kind >= 0),
     standing: fc.constantFrom(...Object.values(quorum.RaftMessage_Standing)).filter((standing) => standing >= 0),
     incarnation: offset,
     confirms: offset,
+    candidate: offset,
+    view: fc.record({
+      term: offset,
+      version: offset,
+      members: fc.array(fc.record({ id: int32, incarnation: offset })),
+    }),
     from: int32,
     to: int32,
     term: offset,

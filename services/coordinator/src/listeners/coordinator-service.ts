@@ -57,7 +57,7 @@ export function coordinatorService(services: ClientServices, version: string): r
     }),
     unary(coordinatorMethods.forceElection, (_, { peer }) => {
       allow(roles.refuseAdministration(peer));
-      services.log.forceElection('requested by an operator');
+      services.log.forceElection('requested by an operator', { countsReplaced: true });
       return {};
     }),
   ];

@@ -61,6 +61,13 @@ describe('messages', () => {
     );
   });
 
+  test('a vote keeps the view of its sender and the incarnation of its candidate', () => {
+    const view = { term: 2, version: 5, members: new Map([1, 2].map((id) => [id, (id - 1) * 2 ** 48])) };
+    const sender = { incarnation: 2 ** 48, standing: 'confirmed', view } as const;
+    const vote = { kind: 'vote-response', from: 2, to: 1, term: 3, reject: false, sender, candidate: 7 } as const;
+    expect(throughBytes(vote)).toEqual(vote);
+  });
+
   test('rejects messages without kind or sender, and entries with a gap or of a later term', () => {
     const append = toWire(appendOf({ from: 1, to: 2, term: 3 }, [4, [Buffer.from('a'), Buffer.from('b')]]));
     expect(fromWire(append)).toBeDefined();

@@ -1,4 +1,4 @@
-import type { Entry, EntryKind, Message, NodeId, Standing } from '@naru/raft';
+import type { Entry, EntryKind, Message, NodeId, Standing, View } from '@naru/raft';
 import { quorum } from '@naru/rpc';
 
 const wireKinds = quorum.RaftMessage_Kind;
@@ -54,6 +54,7 @@ export function toWire(message: PlainMessage): quorum.RaftMessage {
   if (message.sender !== undefined) {
     wire.standing = wireStanding[message.sender.standing];
     wire.incarnation = message.sender.incarnation;
+    wire.view = message.sender.view && viewToWire(message.sender.view);
   }
   switch (message.kind) {
     case 'pre-vote':
@@ -67,6 +68,7 @@ export function toWire(message: PlainMessage): quorum.RaftMessage {
     case 'vote-response':
       wire.kind = message.kind === 'vote-response' ? wireKinds.KIND_VOTE_RESPONSE : wireKinds.KIND_PRE_VOTE_RESPONSE;
       wire.reject = message.reject;
+      wire.candidate = message.candidate;
       return wire;
     case 'append':
       wire.kind = wireKinds.KIND_APPEND;
@@ -102,7 +104,9 @@ export function toWire(message: PlainMessage): quorum.RaftMessage {
 export function fromWire(wire: quorum.RaftMessage): PlainMessage | undefined {
   const { from, to, term, index, logTerm, reject, readContext, incarnation, confirms } = wire;
   if (![from, to, term, index, logTerm, wire.commit].every(isCount) || from === 0 || term === 0) return undefined;
-  const sender = { incarnation, standing: standingOf.get(wire.standing) ?? 'unconfirmed' };
+  const view = wire.view && { view: viewFromWire(wire.view) };
+  const sender = { incarnation, standing: standingOf.get(wire.standing) ?? 'unconfirmed', ...view };
+  const candidate = wire.candidate === undefined ? {} : { candidate: wire.candidate };
   const addressed = { from, to, term, ...(incarnation === 0 ? {} : { sender }) };
   switch (wire.kind) {
     case wireKinds.KIND_PRE_VOTE:
@@ -110,9 +114,9 @@ export function fromWire(wire: quorum.RaftMessage): PlainMessage | undefined {
     case wireKinds.KIND_VOTE:
       return { kind: 'vote', ...addressed, lastIndex: index, lastTerm: logTerm, transfer: wire.transfer };
     case wireKinds.KIND_PRE_VOTE_RESPONSE:
-      return { kind: 'pre-vote-response', ...addressed, reject };
+      return { kind: 'pre-vote-response', ...addressed, reject, ...candidate };
     case wireKinds.KIND_VOTE_RESPONSE:
-      return { kind: 'vote-response', ...addressed, reject };
+      return { kind: 'vote-response', ...addressed, reject, ...candidate };
     case wireKinds.KIND_APPEND: {
       const entries = entriesFromWire(wire);
       if (entries === undefined) return undefined;
@@ -144,6 +148,14 @@ export function fromWire(wire: quorum.RaftMessage): PlainMessage | undefined {
     default:
       return undefined;
   }
+}
+
+function viewToWire({ term, version, members }: View): quorum.RaftView {
+  return { term, version, members: [...members].map(([id, incarnation]) => ({ id, incarnation })) };
+}
+
+function viewFromWire({ term, version, members }: quorum.RaftView): View {
+  return { term, version, members: new Map(members.map(({ id, incarnation }) => [id, incarnation])) };
 }
 
 /** Undefined unless the entries are consecutive, and their terms neither decrease nor exceed the sender's term. */

@@ -24,6 +24,8 @@ export interface PeerLinkEvents {
   /** A message was dropped, so Raft must not assume that it arrived. */
   onDropped(peer: NodeId): void;
   onSnapshotSent(peer: NodeId, delivered: boolean): void;
+  /** The peer knows another process as this member. */
+  onDuplicate(peer: NodeId): void;
   /** Verified in advance, because the first message between two followers may be an urgent request for a vote. */
   identity(): NodeIdentity;
   /** The fields that a restored coordinator adds to each envelope. */
@@ -112,6 +114,11 @@ export class PeerLink {
     void this.#connect();
   }
 
+  /** Abandons the connection, so that the peer's name is looked up again. */
+  reset(): void {
+    if (this.#stream !== undefined) this.#lost(this.#stream);
+  }
+
   async close(): Promise<void> {
     this.#closed = true;
     this.#timer?.cancel();
@@ -139,7 +146,9 @@ export class PeerLink {
     const { peer, events, logger } = this.#options;
     const stream = channel.open(quorumMethods.messages);
     stream.handle({
-      onMessage: () => {},
+      onMessage: ({ isDuplicate }) => {
+        if (isDuplicate) events.onDuplicate(peer);
+      },
       onDrain: () => this.#pumpSnapshot(),
       onClose: (error) => {
         if (error && !this.#closed)

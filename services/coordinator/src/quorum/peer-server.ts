@@ -18,6 +18,8 @@ export interface PeerServerOptions {
   /** Called for the first message of a stream. `address` is where the sender listens. */
   onPeer(node: NodeId, address: string, hasFreePort: boolean): void;
   onMessage(message: Message, pace: quorum.Pace | undefined): void;
+  /** Whether another process is the member that `message` claims to be from. The sender is then told so. */
+  isFromDuplicate(message: Message): boolean;
   onSnapshot(snapshot: ReceivedSnapshot): void;
   /** The stream from a peer has ended. */
   onLost(node: NodeId): void;
@@ -63,7 +65,7 @@ function receive(
   receiver: SnapshotReceiver,
   envelope: quorum.RaftEnvelope,
 ): void {
-  const problem = envelopeProblem(options, envelope) ?? deliver(options, receiver, envelope);
+  const problem = envelopeProblem(options, envelope) ?? deliver(options, incoming, receiver, envelope);
   if (problem === undefined) return;
   options.logger.warn({ from: envelope.message?.from, reason: problem.message }, 'rejected a message from a peer');
   incoming.fail(problem);
@@ -71,6 +73,7 @@ function receive(
 
 function deliver(
   options: PeerServerOptions,
+  incoming: IncomingStream,
   receiver: SnapshotReceiver,
   envelope: quorum.RaftEnvelope,
 ): RpcError | undefined {
@@ -89,6 +92,8 @@ function deliver(
   }
   const message = fromWire(wire);
   if (message === undefined) return new RpcError('invalid-argument', 'malformed Raft message');
+  // Ordinary responses would reach the other process.
+  if (options.isFromDuplicate(message)) incoming.send({ isDuplicate: true });
   options.onMessage(message, envelope.pace);
   return undefined;
 }

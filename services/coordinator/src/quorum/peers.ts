@@ -9,6 +9,7 @@ import {
   type ServiceBinding,
 } from '@naru/rpc';
 import { type Address, assert, formatAddress, type NetworkListenOptions, type Runtime } from '@naru/runtime';
+import { DuplicateProcesses } from './duplicate-processes.ts';
 import { GenerationFence, type Lineage } from './generation-fence.ts';
 import { type Membership, parseAddress } from './membership.ts';
 import { PeerLink } from './peer-link.ts';
@@ -16,7 +17,7 @@ import { peerService, type RefusePeer } from './peer-server.ts';
 import type { SlowVoters } from './slow-voters.ts';
 import type { StoredSnapshot } from './snapshot-store.ts';
 import type { ReceivedSnapshot } from './snapshot-transfer.ts';
-import type { UnreachablePeer } from './state-machine.ts';
+import type { Duplicates, UnreachablePeer } from './state-machine.ts';
 
 /** Time for a leader whose stream broke to reconnect, plus a random part of the spread. */
 const leaderGraceMs = 100;
@@ -53,6 +54,7 @@ export class Peers {
   readonly #options: PeersOptions;
   readonly #raft: Raft;
   readonly #fence: GenerationFence | undefined;
+  readonly #duplicates: DuplicateProcesses;
   readonly #links = new Map<NodeId, PeerLink>();
   /** Time of the last message of each peer, by the monotonic clock. */
   readonly #lastFrom = new Map<NodeId, number>();
@@ -64,6 +66,7 @@ export class Peers {
   constructor(options: PeersOptions) {
     this.#options = options;
     this.#raft = options.raft;
+    this.#duplicates = new DuplicateProcesses(options.raft, options.runtime.clock);
     const onSuperseded = (from: NodeId): void => {
       options.logger.warn({ from }, 'the coordinators were restored; their state replaces the state of this node');
       options.guard(() => this.#raft.stepDown());
@@ -86,6 +89,7 @@ export class Peers {
         hasFreePort ? this.#followPort(peer, from) : this.#linkUnknownPeer(peer, from),
       onLost: (peer) => this.#onPeerLost(peer),
       onMessage: (message, pace) => this.#receive(message, pace),
+      isFromDuplicate: (message) => this.#duplicates.isFromDuplicate(message),
       onSnapshot: (received) => receiveSnapshot(received),
     });
     const identity = identityService(() => this.#identityOf(nodeId));
@@ -109,6 +113,14 @@ export class Peers {
       if (!members.includes(id)) return [];
       return failure === undefined ? [] : [{ id, address: formatAddress(address), reason: failure }];
     });
+  }
+
+  duplicates(): Duplicates {
+    const stale = [...this.#links].filter(([id]) => this.#duplicates.isStale(id));
+    return {
+      witness: this.#duplicates.witness,
+      replacedPeers: stale.map(([id, { address }]) => ({ id, address: formatAddress(address) })),
+    };
   }
 
   /**
@@ -141,6 +153,7 @@ export class Peers {
   #receive(message: Message, pace: quorum.Pace | undefined): void {
     this.#lastFrom.set(message.from, this.#options.runtime.clock.monotonicMs());
     this.#links.get(message.from)?.reconnectNow();
+    if (this.#duplicates.revealsStaleLink(message)) this.#links.get(message.from)?.reset();
     this.#options.guard(() => {
       this.#raft.step(message);
       if (pace !== undefined) this.#options.slowVoters?.receive(message.from, pace);
@@ -185,6 +198,7 @@ export class Peers {
       onConnected: () => this.#campaignWhenConnected(),
       onDropped: (node: NodeId) => this.#raft.reportUnreachable(node),
       onSnapshotSent: (node: NodeId, delivered: boolean) => guard(() => this.#raft.reportSnapshot(node, delivered)),
+      onDuplicate: (node: NodeId) => this.#duplicates.notifiedBy(node),
       readSnapshot,
       identity: () => this.#identityOf(peer),
       generation: () =>

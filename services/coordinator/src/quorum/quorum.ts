@@ -31,6 +31,7 @@ import { RaftDriver, type SnapshotPolicy } from './raft-driver.ts';
 import type { RaftStorage } from './raft-storage.ts';
 import { SlowVoters } from './slow-voters.ts';
 import type {
+  Duplicates,
   MembershipChange,
   MembershipOutcome,
   ProposalOutcome,
@@ -282,6 +283,10 @@ export class Quorum implements ReplicatedLog {
     return this.#slowVoters?.trouble;
   }
 
+  get duplicates(): Duplicates {
+    return this.#peers.duplicates();
+  }
+
   get isTransferring(): boolean {
     return this.#raft.isTransferring;
   }
@@ -356,10 +361,10 @@ export class Quorum implements ReplicatedLog {
     });
   }
 
-  forceElection(reason: string): void {
+  forceElection(reason: string, { countsReplaced } = { countsReplaced: false }): void {
     if (this.#raft.leader !== 0) return;
     this.#logger.warn({ reason, lastIndex: this.#raft.logEnd.index }, 'campaigning without the missing coordinators');
-    this.#driver.guard(() => this.#raft.forceElection());
+    this.#driver.guard(() => this.#raft.forceElection(countsReplaced));
   }
 
   /**

@@ -127,6 +127,14 @@ export interface UnreachablePeer {
   readonly reason: string;
 }
 
+/** The signs that two processes have one node id. */
+export interface Duplicates {
+  /** A peer that knows another process as this member. */
+  readonly witness: NodeId | undefined;
+  /** The peers at whose addresses this node reaches a replaced process. */
+  readonly replacedPeers: readonly Omit<UnreachablePeer, 'reason'>[];
+}
+
 /** The replicated log as the rest of the coordinator uses it; implemented by `Quorum`. */
 export interface ReplicatedLog {
   /**
@@ -143,6 +151,7 @@ export interface ReplicatedLog {
   readonly isTransferring?: boolean;
   /** On the leader: which voters are much slower than their peers, in what, and by how much. */
   readonly slowness?: string | undefined;
+  readonly duplicates?: Duplicates;
   unreachablePeers(): readonly UnreachablePeer[];
   /** Called on every change of role, term, leader or `serving`, in order and never inside `apply`. */
   onRoleChange(callback: (status: QuorumStatus) => void): void;
@@ -150,8 +159,11 @@ export interface ReplicatedLog {
   /** Transfers leadership to a connected voter before a clean shutdown, if this node is the leader. */
   resignLeadership(): Promise<void>;
   changeMembership(change: MembershipChange): Promise<MembershipOutcome>;
-  /** Campaigns with a simple majority, without waiting for missing voters (row 70). `reason` is logged. */
-  forceElection(reason: string): void;
+  /**
+   * Campaigns with a simple majority, without waiting for missing voters (row 70). `reason` is logged. Only an operator
+   * can decide that the votes of replaced processes count.
+   */
+  forceElection(reason: string, options?: { readonly countsReplaced: boolean }): void;
   /** Called once on a fatal error, such as a failed sync or a violated invariant. The process must exit. */
   onFailure(callback: (error: Error) => void): void;
   close(): Promise<void>;

@@ -1,6 +1,12 @@
 import { type CoordinatorSession, openSession, type SessionOptions } from '@naru/coordinator-client';
 import { assert } from '@naru/runtime';
-import { createSimulation, type PowerLoss, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
+import {
+  createSimulation,
+  type DiskImage,
+  type PowerLoss,
+  type SimulatedNode,
+  type Simulation,
+} from '@naru/runtime/simulated';
 import { type Coordinator, type CoordinatorOptions, createCoordinator } from '../coordinator.ts';
 import { parseCoordinatorConfig } from '../coordinator-config.ts';
 
@@ -121,6 +127,18 @@ export class SimulatedQuorum {
     await this.sim.complete(this.#open(id, { join: true }));
   }
 
+  /**
+   * Starts node `id` on a new machine, with a copy of `disk` or an empty disk. The old process is left as it is, and
+   * the name `cN` still points to it. `host` and `coordinator` return the new ones.
+   */
+  async replace(id: number, name: string, disk?: DiskImage): Promise<void> {
+    const host = this.sim.addNode(name);
+    host.crash();
+    if (disk !== undefined) host.disk.restore(disk);
+    this.#hosts.set(id, host);
+    await this.restart(id);
+  }
+
   /** Adds a client machine. */
   addClient(name: string): SimulatedNode {
     return this.sim.addNode(name);
@@ -143,7 +161,7 @@ export class SimulatedQuorum {
     const config = parseCoordinatorConfig({
       'node.id': id,
       'data.dir': 'data',
-      'listen.host': `c${id}`,
+      'listen.host': this.host(id).name,
       members: this.ids.map((each) => `${each}@c${each}:2888:2181`),
       ...this.#options.config,
       ...overrides,

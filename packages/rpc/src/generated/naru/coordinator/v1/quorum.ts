@@ -67,6 +67,8 @@ export interface Pace {
 }
 
 export interface RaftEnvelopeAck {
+  /** The sender of the stream is not the member: another process has its node id. */
+  isDuplicate: boolean;
 }
 
 export interface RaftMessage {
@@ -93,6 +95,12 @@ export interface RaftMessage {
   incarnation: number;
   /** KIND_HEARTBEAT: the incarnation of the receiver whose log the leader has confirmed; 0: none. */
   confirms: number;
+  /** The newest view of the sender. Absent if it runs a release before 0.9.0. */
+  view?:
+    | RaftView
+    | undefined;
+  /** Responses to vote requests: the incarnation that asked. */
+  candidate?: number | undefined;
 }
 
 export const RaftMessage_Kind = {
@@ -147,6 +155,19 @@ export namespace RaftMessage_Standing {
   export type STANDING_UNCONFIRMED = typeof RaftMessage_Standing.STANDING_UNCONFIRMED;
   export type STANDING_DAMAGED = typeof RaftMessage_Standing.STANDING_DAMAGED;
   export type UNRECOGNIZED = typeof RaftMessage_Standing.UNRECOGNIZED;
+}
+
+/** The confirmed processes, as the leader of `term` knew them. */
+export interface RaftView {
+  term: number;
+  version: number;
+  members: RaftView_Member[];
+}
+
+export interface RaftView_Member {
+  id: number;
+  /** 0: a leader before 0.9.0 may have confirmed any incarnation. */
+  incarnation: number;
 }
 
 export interface RaftEntry {
@@ -448,11 +469,14 @@ export const Pace: MessageFns<Pace> = {
 };
 
 function createBaseRaftEnvelopeAck(): RaftEnvelopeAck {
-  return {};
+  return { isDuplicate: false };
 }
 
 export const RaftEnvelopeAck: MessageFns<RaftEnvelopeAck> = {
-  encode(_: RaftEnvelopeAck, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RaftEnvelopeAck, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.isDuplicate !== false) {
+      writer.uint32(8).bool(message.isDuplicate);
+    }
     return writer;
   },
 
@@ -469,6 +493,14 @@ export const RaftEnvelopeAck: MessageFns<RaftEnvelopeAck> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.isDuplicate = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -501,6 +533,8 @@ function createBaseRaftMessage(): RaftMessage {
     standing: 0,
     incarnation: 0,
     confirms: 0,
+    view: undefined,
+    candidate: undefined,
   };
 }
 
@@ -556,6 +590,12 @@ export const RaftMessage: MessageFns<RaftMessage> = {
     }
     if (message.confirms !== 0) {
       writer.uint32(136).int64(message.confirms);
+    }
+    if (message.view !== undefined) {
+      RaftView.encode(message.view, writer.uint32(146).fork()).join();
+    }
+    if (message.candidate !== undefined) {
+      writer.uint32(152).int64(message.candidate);
     }
     return writer;
   },
@@ -707,6 +747,147 @@ export const RaftMessage: MessageFns<RaftMessage> = {
             }
 
             message.confirms = longToNumber(reader.int64());
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.view = RaftView.decode(reader, reader.uint32());
+            continue;
+          }
+          case 19: {
+            if (tag !== 152) {
+              break;
+            }
+
+            message.candidate = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRaftView(): RaftView {
+  return { term: 0, version: 0, members: [] };
+}
+
+export const RaftView: MessageFns<RaftView> = {
+  encode(message: RaftView, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.term !== 0) {
+      writer.uint32(8).int64(message.term);
+    }
+    if (message.version !== 0) {
+      writer.uint32(16).int64(message.version);
+    }
+    for (const v of message.members) {
+      RaftView_Member.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RaftView {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRaftView();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.term = longToNumber(reader.int64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.version = longToNumber(reader.int64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.members.push(RaftView_Member.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRaftView_Member(): RaftView_Member {
+  return { id: 0, incarnation: 0 };
+}
+
+export const RaftView_Member: MessageFns<RaftView_Member> = {
+  encode(message: RaftView_Member, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== 0) {
+      writer.uint32(8).int32(message.id);
+    }
+    if (message.incarnation !== 0) {
+      writer.uint32(16).int64(message.incarnation);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RaftView_Member {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRaftView_Member();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.incarnation = longToNumber(reader.int64());
             continue;
           }
         }
