@@ -4,6 +4,7 @@ export * as access from './generated/naru/broker/v1/access.ts';
 export * as activity from './generated/naru/broker/v1/activity.ts';
 export * as backup from './generated/naru/broker/v1/backup.ts';
 export * as backupRound from './generated/naru/broker/v1/backup_round.ts';
+export * as blockedKeys from './generated/naru/broker/v1/blocked_keys.ts';
 export * as broker from './generated/naru/broker/v1/broker.ts';
 export * as groups from './generated/naru/broker/v1/groups.ts';
 export * as quotas from './generated/naru/broker/v1/quotas.ts';

@@ -80,9 +80,9 @@ export const keepingNothing: Readonly<Record<string, string>> = {
   'It only reads': `ApiVersions ConsumerGroupDescribe DescribeAcls DescribeBackup DescribeClientQuotas DescribeCluster
     DescribeConditions DescribeConfigs DescribeGroups DescribeLogDirs DescribePermissions DescribeProducers
     DescribeQuorum DescribeRebalance DescribeSchedules DescribeShareGroupOffsets DescribeTopicPartitions
-    DescribeTransactions DescribeUserScramCredentials FindCoordinator ListConfigResources ListGroupLosses ListGroups
-    ListOffsets ListPartitionReassignments ListSchedules ListTransactions OffsetFetch OffsetForLeaderEpoch ReadReplica
-    ShareGroupDescribe StreamsGroupDescribe Verify`,
+    DescribeTransactions DescribeUserScramCredentials FindCoordinator ListBlockedKeys ListConfigResources
+    ListGroupLosses ListGroups ListOffsets ListPartitionReassignments ListSchedules ListTransactions OffsetFetch
+    OffsetForLeaderEpoch ReadReplica ShareGroupDescribe StreamsGroupDescribe Verify`,
   'It removes state': `ClearGroupLosses ClearScheduleLosses DeleteAcls DeleteGroups DeleteRecords
     DeleteShareGroupOffsets DeleteTopics LeaveGroup OffsetDelete UnregisterBroker`,
   'It changes one bounded record of the cluster, of a partition or of its connection': `AlterRebalance

@@ -136,6 +136,7 @@ export const grpcSamples: Samples = {
   ],
   AlterShareGroupOffsets: [{ request: { groupId: names.queue, offsets: [{ topic, partition: 0, startOffset: 0 }] } }],
   ListDeadJobs: [{ request: { groupId: names.queue, topic, maxJobs: 1 } }],
+  ListBlockedKeys: [{ request: { groupId: names.queue, partitions: [{ topic, partition: 0 }], maxKeys: 1 } }],
   RetryDeadJobs: [{ request: { groupId: names.queue, topic, offsets: [0] } }],
   DeleteShareGroupOffsets: [{ request: { groupId: names.queue, topics: [topic] } }],
   AlterSchedules: [{ request: { topic, sender: 'sample', changes: [{ id: 'absent', sendNow: false }] } }],

@@ -56,6 +56,7 @@ import { initProducerIdApi } from './init-producer-id.ts';
 import { listOffsetsApi } from './list-offsets.ts';
 import { metadataApi } from './metadata.ts';
 import { alterSchedulesApi, clearScheduleLossesApi, describeSchedulesApi, listSchedulesApi } from './schedules.ts';
+import { listBlockedKeysApi } from './shares/blocked-keys.ts';
 import { listDeadJobsApi, retryDeadJobsApi } from './shares/dead-jobs.ts';
 import { commitTransactionOffsetsApi } from './transactions/commit-offsets.ts';
 import { describeTransactionsApi } from './transactions/describe-transactions.ts';
@@ -88,6 +89,7 @@ export const clientApis = [
   deleteShareGroupOffsetsApi,
   listDeadJobsApi,
   retryDeadJobsApi,
+  listBlockedKeysApi,
   deleteTopicsApi,
   describeAclsApi,
   describeBackupApi,

@@ -97,6 +97,12 @@ export class ShareLeader {
     return found?.isLeader && !this.#isClosed ? found : notLeader;
   }
 
+  findByName({ topic, partition }: { readonly topic: string; readonly partition: number }): Partition | ShareError {
+    const topicId = this.options.publisher.image.topics.get(topic)?.id;
+    if (topicId === undefined) return { error: 'UNKNOWN_TOPIC_OR_PARTITION', message: 'The topic does not exist.' };
+    return this.find({ topicId, partition });
+  }
+
   get(groupId: string, partition: Partition): SharePartition | undefined {
     const found = this.#byGroup.get(groupId)?.get(partition);
     if (found === undefined || found.isLed) return found;

@@ -53,13 +53,11 @@ function resourcesOf<Request extends shares.RetryDeadJobsRequest>({ groupId, top
 }
 
 function open(leader: ShareLeader, request: shares.RetryDeadJobsRequest, caller: Caller): SharePartition | ShareError {
-  const { groupId, topic, partition, offsets } = request;
+  const { groupId, offsets } = request;
   if (offsets.length > jobsPerRequestMax || !offsets.every(isCount)) {
     return invalidRequest(`A request can name up to ${jobsPerRequestMax} offsets, which must not be negative.`);
   }
-  const topicId = leader.options.publisher.image.topics.get(topic)?.id;
-  if (topicId === undefined) return { error: 'UNKNOWN_TOPIC_OR_PARTITION', message: 'The topic does not exist.' };
-  const found = invalidGroupId(groupId) ?? leader.find({ topicId, partition });
+  const found = invalidGroupId(groupId) ?? leader.findByName(request);
   if ('error' in found) return found;
   return whileLoading(leader.admit(caller, groupId, found)) ?? leader.open(groupId, found);
 }

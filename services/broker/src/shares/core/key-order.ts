@@ -21,6 +21,14 @@ interface Key {
   retried: Fifo<number> | undefined;
 }
 
+/** A key whose jobs wait. */
+export interface KeyLine {
+  /** The first job with a turn. */
+  readonly offset: number;
+  readonly waitingJobs: number;
+  readonly lastOffset: number;
+}
+
 /** The jobs whose ends one write stores. */
 interface Endings {
   readonly offsets: number[];
@@ -56,6 +64,8 @@ export class KeyOrder {
   readonly #delivered: DeliveredJobs;
   readonly #keys = new Map<number, Key>();
   readonly #turns = new Map<number, Key | undefined>();
+  /** No later job has ended without a turn. */
+  #lastStaleOffset = -1;
   #unwritten = noEndings();
   #writing: Endings | undefined;
 
@@ -129,6 +139,7 @@ export class KeyOrder {
         this.#unwritten.hasSuccessor ||= this.#turns.get(offset)?.queue !== undefined;
       } else {
         this.unindexed.delete(offset);
+        this.#lastStaleOffset = Math.max(this.#lastStaleOffset, offset);
         if (couldRunAgain) this.pauseUntilStored();
       }
     }
@@ -150,6 +161,41 @@ export class KeyOrder {
     this.#writing = undefined;
   }
 
+  /** The keys with jobs that wait for a turn, from `logStartOffset` on. */
+  lines(logStartOffset: number): KeyLine[] {
+    const lines: KeyLine[] = [];
+    const firstTurns = new Map<Key, number>();
+    const add = (offset: number, key: Key): void => {
+      const waitingJobs = this.#waitingCount(key, logStartOffset);
+      if (waitingJobs > 0) lines.push({ offset, waitingJobs, lastOffset: key.queue?.last ?? key.retried?.last ?? -1 });
+    };
+    this.#turns.forEach((key, offset) => {
+      if (key?.queue === undefined) return;
+      if (key.turnsCount === 1) add(offset, key);
+      else firstTurns.set(key, Math.min(offset, firstTurns.get(key) ?? offset));
+    });
+    firstTurns.forEach(add);
+    return lines;
+  }
+
+  /** Only visits the part of the queue in which jobs can have ended. */
+  #waitingCount({ queue = new Fifo(), retried }: Key, logStartOffset: number): number {
+    let [position, count] = [0, 0];
+    for (let end = queue.length; position < end; ) {
+      const middle = (position + end) >>> 1;
+      if (queue.at(middle) < logStartOffset) position = middle + 1;
+      else end = middle;
+    }
+    for (; position < queue.length && queue.at(position) <= this.#lastStaleOffset; position++)
+      count += Number(this.#needsTurn(queue.at(position)));
+    for (const offset of retried ?? []) count += Number(offset >= logStartOffset && this.#needsTurn(offset));
+    return count + queue.length - position;
+  }
+
+  #needsTurn(offset: number): boolean {
+    return !this.#turns.has(offset) && (this.waiting.has(offset) || this.#delivered.has(offset));
+  }
+
   #passTurn(offset: number): void {
     const key = this.#turns.get(offset);
     this.#turns.delete(offset);
@@ -159,7 +205,7 @@ export class KeyOrder {
       const next = key.retried?.shift() ?? key.queue?.shift();
       if (next === undefined) break;
       this.queuedCount--;
-      if (!this.#turns.has(next) && (this.waiting.has(next) || this.#delivered.has(next))) this.#giveTurn(next, key);
+      if (this.#needsTurn(next)) this.#giveTurn(next, key);
     }
     if (key.turnsCount === 0) this.#keys.delete(key.hash);
   }

@@ -6,6 +6,7 @@
 
 /* eslint-disable */
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { ListBlockedKeysRequest, ListBlockedKeysResponse } from "./blocked_keys.ts";
 import { MemberPartitions } from "./groups.ts";
 
 export const protobufPackage = "naru.broker.v1";
@@ -2924,6 +2925,15 @@ export const SharesDefinition = {
       requestType: RetryDeadJobsRequest as typeof RetryDeadJobsRequest,
       requestStream: false,
       responseType: RetryDeadJobsResponse as typeof RetryDeadJobsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Lists the keys with the most waiting jobs in the partitions that the broker leads. Kafka has no such call. */
+    listBlockedKeys: {
+      name: "ListBlockedKeys",
+      requestType: ListBlockedKeysRequest as typeof ListBlockedKeysRequest,
+      requestStream: false,
+      responseType: ListBlockedKeysResponse as typeof ListBlockedKeysResponse,
       responseStream: false,
       options: {},
     },
