@@ -41,8 +41,8 @@ const catalog = {
     of: ['broker'],
     severity: 'error',
     over: 'this broker is registered',
-    why: 'Another running broker has this id. The broker exits after two session timeouts.',
-    remedy: 'Stop the other broker, or change `broker.id`.',
+    why: 'Another process is registered with this broker id. The broker exits if that lasts for two session timeouts.',
+    remedy: 'Stop one of the two brokers, or change `broker.id`.',
     alerts: ['NaruNodeBlocked'],
   },
   'metadata-outdated': {

@@ -69,7 +69,7 @@ export interface Broker {
   readonly coordinatorRuntime: Runtime;
   /** The HTTP server for health checks, metrics and additional routes. Undefined without `metrics.port`. */
   readonly http: HttpServer | undefined;
-  /** The current incarnation; undefined after the session has expired, until the broker has registered again. */
+  /** The current incarnation; undefined after the registration is lost, until the broker has registered again. */
   readonly self: Member | undefined;
   /** The parts of the broker, for tests and tools. */
   readonly publisher: MetadataPublisher;
@@ -161,7 +161,7 @@ async function start(context: BrokerContext, logThreshold: LogThreshold | undefi
   const logs = await openStorage(context, { clusterId, sessions });
   const { listeners, addresses, endpoints, logins } = await bindPorts(context, tls, links.gate);
 
-  const cluster = prepareMembership(context, { sessions, clusterId, endpoints, logs });
+  const cluster = prepareMembership(context, { sessions, clusterId, endpoints, logs, internalRuntime: links.runtime });
   const interBrokerListener = config.listening.interBroker;
   const rpc = verifiedRpc(links.runtime, cluster.publisher, { clusterId, brokerId, interBrokerListener, logger });
   const replication = replicate(context, cluster, logs, rpc);

@@ -12,6 +12,7 @@ import type { MetadataImage, TopicImage } from '../../../services/broker/src/met
 import { MetadataPublisher } from '../../../services/broker/src/metadata/metadata-publisher.ts';
 import { nextElr, noLeader, type PartitionState } from '../../../services/broker/src/metadata/partition-state.ts';
 import { PartitionStateWriter } from '../../../services/broker/src/metadata/partition-state-writer.ts';
+import { newProcess } from '../../../services/broker/src/metadata/testing/cluster-model.ts';
 import { PeerChannels } from '../../../services/broker/src/replication/peer-channels.ts';
 import type { AdminDependencies } from '../../../services/broker/src/requests/admin/admin-dependencies.ts';
 import { alterConfigsAtController } from '../../../services/broker/src/requests/admin/alter-configs.ts';
@@ -58,6 +59,7 @@ export class MetadataBroker {
         directoryId,
         damaged: new Map(),
       },
+      ...newProcess(),
       clusterId: undefined,
       publisher: this.publisher,
       timers,

@@ -6,7 +6,7 @@ import type { MetadataDelta } from './metadata-delta.ts';
 import { MetadataPublisher, MetadataTimeoutError } from './metadata-publisher.ts';
 import type { Member } from './partition-state.ts';
 import { ensureTree } from './registration.ts';
-import { identityOf } from './testing/cluster-model.ts';
+import { identityOf, newProcess } from './testing/cluster-model.ts';
 import { CoordinatorModel, type ModelSession } from './testing/coordinator-model.ts';
 import { encodeClusterId } from './znode-codecs.ts';
 import { paths } from './znode-paths.ts';
@@ -37,6 +37,7 @@ function setUp(
     },
     sessionTimeoutMs: options.sessionTimeoutMs ?? 2_000,
     identity: identityOf(1, { directoryId: options.directoryId ?? 'directory-1' }),
+    ...newProcess(),
     clusterId: options.clusterId,
     publisher,
     timers,

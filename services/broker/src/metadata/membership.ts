@@ -2,14 +2,17 @@ import { CoordinatorError, type CoordinatorSession } from '@naru/coordinator-cli
 import type { Logger } from '@naru/observability';
 import { backoffMs, type Random, sleep, type Timers } from '@naru/runtime';
 import { isCoordinatorError } from './coordinator-errors.ts';
+import { formatEndpointUri } from './endpoint.ts';
 import type { Impairments } from './impairments.ts';
 import type { LogEnds } from './log-ends.ts';
+import { isAlive } from './metadata-image.ts';
 import type { MetadataPublisher } from './metadata-publisher.ts';
 import type { Member } from './partition-state.ts';
 import {
   type BrokerIdentity,
   ensureClusterId,
   ensureTree,
+  type Registrant,
   RegistrationError,
   registerBroker,
   updateRegistration,
@@ -40,14 +43,15 @@ export interface MembershipListener {
   /** Called when the broker is registered with a new epoch and the metadata contains it. */
   onJoined?(self: Member, session: CoordinatorSession): void;
   /**
-   * Called when the session has expired. The broker leads no partition until it has registered again, with a new epoch.
+   * Called when the session has expired, or another process has taken the registration. The broker leads no partition
+   * until it has registered again, with a new epoch.
    */
   onLost?(former: Member): void;
   /** Called when the broker cannot register again and retries would not help. It should stop. */
   onFatal?(error: Error): void;
 }
 
-export interface MembershipOptions {
+export interface MembershipOptions extends Registrant {
   /** Connects to the coordinators. May take as long as necessary. */
   readonly openSession: (signal: AbortSignal) => Promise<CoordinatorSession>;
   readonly identity: BrokerIdentity;
@@ -56,9 +60,9 @@ export interface MembershipOptions {
   /** From the data directory; undefined when the directory is new. */
   readonly clusterId: string | undefined;
   /**
-   * The session timeout in milliseconds. It bounds how long the broker id may stay registered with a different data
-   * directory before that is an error. A broker that was killed and restarts with an empty disk finds its own old
-   * registration until the old session expires.
+   * The session timeout in milliseconds. It bounds how long the broker id may stay registered by another process
+   * before that is an error. A broker that was killed and restarts with an empty disk finds its own old registration
+   * until the old session expires.
    */
   readonly sessionTimeoutMs: number;
   readonly publisher: MetadataPublisher;
@@ -69,8 +73,8 @@ export interface MembershipOptions {
 
 /**
  * The broker's membership in the cluster: a session, a registration that exists as long as the session, and the
- * metadata that is watched through it. When the session expires, all three are replaced, and the broker is a new
- * incarnation.
+ * metadata that is watched through it. When the session expires or the registration is taken, all three are replaced,
+ * and the broker is a new incarnation.
  */
 export class ClusterMembership {
   readonly #options: MembershipOptions;
@@ -81,7 +85,6 @@ export class ClusterMembership {
   #session: CoordinatorSession | undefined;
   #self: Member | undefined;
   #registrationError: Error | undefined;
-  #firstEpoch: number | undefined;
   /** The most recently requested write of the registration, and the write that has not started yet. */
   #lastWrite: Promise<void> = Promise.resolve();
   #nextWrite: Promise<void> | undefined;
@@ -99,7 +102,7 @@ export class ClusterMembership {
 
   /**
    * The current incarnation of this broker. Set before the first image that contains it is published; undefined as soon
-   * as the session is known to have expired.
+   * as the registration is known to be gone.
    */
   get self(): Member | undefined {
     return this.#self;
@@ -260,13 +263,13 @@ export class ClusterMembership {
   }
 
   async #joinThrough(session: CoordinatorSession): Promise<Member> {
-    const { publisher, logger } = this.#options;
+    const { publisher, logger, process } = this.#options;
     await this.#checkCluster(session);
     const registered = this.#identity;
     const { brokerId } = registered;
-    const incarnation = { ...registered, logEnds: this.#options.logEnds?.(), firstEpoch: this.#firstEpoch };
-    const self: Member = { brokerId, brokerEpoch: await registerBroker(session, incarnation) };
-    this.#firstEpoch ??= self.brokerEpoch;
+    const incarnation = { ...registered, logEnds: this.#options.logEnds?.() };
+    const self: Member = { brokerId, brokerEpoch: await registerBroker(session, incarnation, this.#options) };
+    process.registered(self.brokerEpoch);
     this.#checkProgress(self.brokerEpoch);
     this.#abort.signal.throwIfAborted();
     // The identity may have changed during the registration, for example by a damage report. Without an update, the
@@ -277,14 +280,14 @@ export class ClusterMembership {
     }
     this.#session = session;
     this.#self = self;
-    const expiry = this.#watchExpiry(session, self);
+    const loss = this.#watchLoss(session, self);
     publisher.attach(session);
-    // `expiry` keeps the result of the race for the life of the session, so that result must not be the image.
-    await Promise.race([publisher.waitFor(self.brokerEpoch).then(() => {}), expiry]);
-    // Until here, an expiry fails this attempt and `#join` retries. Two concurrent attempts would replace each other's
+    // `loss` keeps the result of the race for the life of the session, so that result must not be the image.
+    await Promise.race([publisher.waitFor(self.brokerEpoch).then(() => {}), loss]);
+    // Until here, a loss fails this attempt and `#join` retries. Two concurrent attempts would replace each other's
     // registration (row 10).
-    if (session.state === 'expired') throw new CoordinatorError('session-expired', `session ${session.id} has expired`);
-    void expiry.then(() => this.#rejoin());
+    if (this.#isLost(session, self)) throw new CoordinatorError('session-expired', `session ${session.id} has ended`);
+    void loss.then(() => this.#rejoin());
     logger.info({ brokerId, brokerEpoch: self.brokerEpoch, session: session.id }, 'broker registered');
     const published = publisher.image.brokers.get(brokerId);
     if (incarnation.logEnds !== undefined && published !== undefined && published.logEnds === undefined) {
@@ -328,17 +331,31 @@ export class ClusterMembership {
     );
   }
 
-  /** Ends the incarnation as soon as its session expires, and then resolves. */
-  #watchExpiry(session: CoordinatorSession, self: Member): Promise<void> {
+  #isLost(session: CoordinatorSession, self: Member): boolean {
+    const { image } = this.#options.publisher;
+    return session.state === 'expired' || (image.zxid >= self.brokerEpoch && !isAlive(image, self));
+  }
+
+  /** Ends the incarnation as soon as its session expires or its registration is gone, and then resolves. */
+  #watchLoss(session: CoordinatorSession, self: Member): Promise<void> {
+    const { publisher, logger } = this.#options;
     return new Promise((resolve) => {
       const check = (): void => {
-        if (session.state !== 'expired' || this.#session !== session) return;
+        if (!this.#isLost(session, self)) return;
+        unsubscribe();
+        if (this.#session !== session) return;
         this.#session = undefined;
         this.#self = undefined;
-        this.#options.logger.warn({ ...self }, 'coordinator session expired; registering again');
+        const other = publisher.image.brokers.get(self.brokerId);
+        if (other !== undefined && other.epoch > self.brokerEpoch) {
+          const endpoints = other.endpoints.map(formatEndpointUri);
+          logger.error({ ...self, endpoints }, 'another process has taken the registration of this broker');
+        } else logger.warn({ ...self }, 'coordinator session expired; registering again');
         for (const listener of this.#listeners) listener.onLost?.(self);
+        void session.close().catch(() => {});
         resolve();
       };
+      const unsubscribe = publisher.subscribe(check);
       session.onState(check);
       check();
     });

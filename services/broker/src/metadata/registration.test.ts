@@ -1,7 +1,8 @@
 import { SeededRandom } from '@naru/runtime/simulated';
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ensureClusterId, ensureTree, registerBroker, updateRegistration } from './registration.ts';
-import { ClusterModel, identityOf } from './testing/cluster-model.ts';
+import { ensureClusterId, ensureTree, prepareClaim, registerBroker, updateRegistration } from './registration.ts';
+import { ClusterModel, identityOf, newProcess } from './testing/cluster-model.ts';
 import { CoordinatorModel } from './testing/coordinator-model.ts';
 import { encodeController } from './znode-codecs.ts';
 import { paths, rootPaths } from './znode-paths.ts';
@@ -76,7 +77,7 @@ describe('registration', () => {
       const cluster = await ClusterModel.create([]);
       const session = cluster.coordinator.openSession();
       session.faults.push(fault);
-      const epoch = await registerBroker(session, identityOf(1));
+      const epoch = await registerBroker(session, identityOf(1), newProcess());
       expect(cluster.image.brokers.get(1)?.epoch).toBe(epoch);
       expect(cluster.coordinator.log.filter(({ session: id }) => id === session.id)).toHaveLength(1);
     },
@@ -103,5 +104,80 @@ describe('registration', () => {
     expect(await updateRegistration(session, now, (found) => ({ ...found, stopping: true }))).toBe(true);
     const expected = { epoch: now.brokerEpoch, version: 2, damaged, stopping: true };
     expect(cluster.image.brokers.get(1)).toMatchObject(expected);
+  });
+});
+
+describe('two processes with one broker id (row 122)', () => {
+  const claimOf = ({ image }: ClusterModel) => {
+    const { firstEpoch, epoch, formerEpochs = [] } = image.brokers.get(1) ?? expect.fail('not registered');
+    return [[firstEpoch ?? epoch, epoch] as const, ...formerEpochs];
+  };
+
+  it('each claim exactly their own epochs, in any order of registrations', () =>
+    fc.assert(
+      fc.asyncProperty(fc.array(fc.nat(2), { maxLength: 25 }), async (order) => {
+        const cluster = await ClusterModel.create([]);
+        const processes = ['disk', 'disk', 'other disk'].map((directoryId) => ({ directoryId, ...newProcess() }));
+        const owners = new Map<number, unknown>();
+        for (const process of order.map((index) => processes[index] as (typeof processes)[number])) {
+          cluster.kill(1);
+          owners.set(await cluster.start(1, { directoryId: process.directoryId }, process), process);
+          const claim = claimOf(cluster);
+          for (const [epoch, owner] of owners) {
+            expect(claim.some(([first, last]) => first <= epoch && epoch <= last)).toBe(owner === process);
+          }
+        }
+      }),
+    ));
+
+  it('forget their oldest epochs after many changes', async () => {
+    const cluster = await ClusterModel.create([]);
+    const pair = [newProcess(), newProcess()];
+    for (let turn = 0; turn < 100; turn++) {
+      cluster.kill(1);
+      await cluster.start(1, {}, pair[turn % 2]);
+    }
+    expect(claimOf(cluster)).toHaveLength(17);
+  });
+
+  it('notice a process that registers and ends between the reads and the write of a registration', async () => {
+    const cluster = await ClusterModel.create([]);
+    const registrant = newProcess();
+    const first = await cluster.start(1, {}, registrant);
+    cluster.kill(1);
+    const session = cluster.coordinator.openSession();
+    session.beforeWrite = async () => {
+      session.beforeWrite = undefined;
+      await cluster.start(1);
+      cluster.kill(1);
+    };
+    const epoch = await registerBroker(session, identityOf(1), registrant);
+    expect(claimOf(cluster)).toEqual([
+      [epoch, epoch],
+      [first, first],
+    ]);
+  });
+
+  it('do not inherit the epoch under which another process has reported its logs after a restore', async () => {
+    const cluster = await ClusterModel.create([]);
+    const registrant = newProcess();
+    const first = await cluster.start(1, {}, registrant);
+    cluster.kill(1);
+    await cluster.admin.write((await prepareClaim(cluster.admin, identityOf(1), newProcess().process)).writes);
+    const epoch = await cluster.start(1, {}, registrant);
+    expect(claimOf(cluster)).toEqual([
+      [epoch, epoch],
+      [first, first],
+    ]);
+  });
+
+  it('replace their own registration, but not that of a copy that has registered after them', async () => {
+    const cluster = await ClusterModel.create([]);
+    const original = newProcess();
+    await cluster.start(1, {}, original);
+    await cluster.start(1, {}, original);
+    const copy = await cluster.start(1);
+    await expect(cluster.start(1, {}, original)).rejects.toThrow(/in use by .* with a copy of this data directory/);
+    expect(cluster.epoch(1)).toBe(copy);
   });
 });

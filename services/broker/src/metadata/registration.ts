@@ -1,5 +1,6 @@
 import type { CoordinatorSession, WriteOperation, Znode, Zxid } from '@naru/coordinator-client';
 import { type Random, randomUuid } from '@naru/runtime';
+import type { BrokerProcess } from './broker-process.ts';
 import { isCoordinatorError } from './coordinator-errors.ts';
 import { formatEndpointUri } from './endpoint.ts';
 import { supportedFeatures } from './features.ts';
@@ -9,6 +10,7 @@ import {
   decodeBroker,
   decodeClusterId,
   decodeDirectory,
+  decodeProcessId,
   encodeBroker,
   encodeClusterId,
   encodeDirectory,
@@ -79,35 +81,44 @@ export async function createIfMissing(session: CoordinatorSession, path: string,
   }
 }
 
+/** The process that registers. */
+export interface Registrant {
+  readonly process: BrokerProcess;
+  /** Whether a broker with this id responds at the address of that registration, if it is not this broker's address. */
+  readonly respondsElsewhere: (registration: BrokerRegistration) => Promise<boolean>;
+}
+
 /**
  * Registers this incarnation and returns its broker epoch, which is the czxid of the registration. Fails with
  * `RegistrationError` or `CoordinatorError`.
  *
- * If the broker id is already registered, the outcome depends on the owner of the registration (row 26):
+ * If the broker id is already registered, the outcome depends on the owner of the registration (rows 26 and 122):
  * - This session: an earlier attempt succeeded, but its response was lost. The registration is valid.
- * - The same data directory: an earlier incarnation of this broker, which has certainly exited because this process
- *   holds the directory lock. Its registration is replaced immediately, with a check of the czxid. If that incarnation
- *   was the controller, `/controller` is also deleted, so that no broker waits for the old session to expire.
- * - Another data directory: two brokers have the same id, and this broker must not start.
- *
- * The same multi writes `/brokers/directories/N` if the directory is new. The mzxid of that znode is therefore the
- * first epoch of this directory, and earlier ISR memberships relied on a disk that no longer exists (R7).
+ * - An earlier session of this process, or the predecessor of this process: the registration is replaced immediately,
+ *   with a check of the czxid. If that incarnation was the controller, `/controller` is also deleted, so that no broker
+ *   waits for the old session to expire.
+ * - Any other process: two brokers have the same id, and this one must not register. See `refuseRival`.
  */
-export async function registerBroker(session: CoordinatorSession, identity: BrokerIdentity): Promise<Zxid> {
+export async function registerBroker(
+  session: CoordinatorSession,
+  identity: BrokerIdentity,
+  registrant: Registrant,
+): Promise<Zxid> {
   const { brokerId } = identity;
+  const { process } = registrant;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const existing = await session.getData(paths.broker(brokerId));
+    const [existing, claim] = await Promise.all([
+      session.getData(paths.broker(brokerId)),
+      prepareClaim(session, identity, process),
+    ]);
     if (existing?.stat.ephemeralOwner === session.id) return existing.stat.czxid;
     const operations: WriteOperation[] = [];
-    if (existing !== undefined) operations.push(...(await replaceRegistration(session, identity, existing)));
-    operations.push({
-      kind: 'create',
-      path: paths.broker(brokerId),
-      data: encodeBroker({ ...identity, stopping: false, features: supportedFeatures }),
-      ephemeral: true,
-    });
-    const records = await Promise.all([directoryWrites(session, identity), locationWrites(session, identity)]);
-    operations.push(...records.flat());
+    if (existing !== undefined) {
+      if (existing.stat.czxid !== claim.ownZxid) await refuseRival(identity, registrant, existing);
+      operations.push(...(await removalOf(session, existing)));
+    }
+    const data = encodeBroker({ ...identity, ...process.epochs, stopping: false, features: supportedFeatures });
+    operations.push({ kind: 'create', path: paths.broker(brokerId), data, ephemeral: true }, ...claim.writes);
     try {
       return (await session.write(operations)).zxid;
     } catch (error) {
@@ -122,19 +133,26 @@ export async function registerBroker(session: CoordinatorSession, identity: Brok
   );
 }
 
-async function replaceRegistration(
-  session: CoordinatorSession,
-  identity: BrokerIdentity,
-  existing: Znode,
-): Promise<readonly WriteOperation[]> {
-  const former = decodeBroker(existing.path, existing.data);
-  if (former.directoryId !== identity.directoryId) {
-    throw new RegistrationError(
-      'broker-id-taken',
-      `broker id ${identity.brokerId} is in use by a broker at ${former.endpoints.map(formatEndpointUri).join(',')} with another data directory; ` +
-        'give this broker another broker.id, or stop the other broker first',
-    );
-  }
+/**
+ * Throws unless the registration of another process may be that of this process's predecessor. The lock on the data
+ * directory proves that a predecessor has exited, but a copy of the directory has the same id and its own lock. The
+ * other process uses a copy if it has registered after this one, or if it still responds. Otherwise it loses its
+ * registration, and notices that if it is alive.
+ */
+async function refuseRival(identity: BrokerIdentity, registrant: Registrant, existing: Znode): Promise<void> {
+  const other = decodeBroker(existing.path, existing.data);
+  const isSameId = other.directoryId === identity.directoryId;
+  if (isSameId && !registrant.process.hasRegistered && !(await registrant.respondsElsewhere(other))) return;
+  const reason = isSameId
+    ? 'a copy of this data directory; stop one of the two brokers'
+    : 'another data directory; give this broker another broker.id, or stop the other broker first';
+  throw new RegistrationError(
+    'broker-id-taken',
+    `broker id ${identity.brokerId} is in use by a broker at ${other.endpoints.map(formatEndpointUri).join(',')} with ${reason}`,
+  );
+}
+
+async function removalOf(session: CoordinatorSession, existing: Znode): Promise<readonly WriteOperation[]> {
   const operations: WriteOperation[] = [
     { kind: 'check', path: existing.path, czxid: existing.stat.czxid },
     { kind: 'delete', path: existing.path },
@@ -147,34 +165,49 @@ async function replaceRegistration(
   return operations;
 }
 
-export async function directoryWrites(
+/** The writes that accompany whatever gives a process a broker epoch: a registration, or a report after a restore. */
+export interface Claim {
+  readonly writes: readonly WriteOperation[];
+  /** The zxid of the previous claim of this broker id, if this process has made it. */
+  readonly ownZxid: Zxid | undefined;
+}
+
+/**
+ * A claim writes `/brokers/directories/N` if the directory is new. The mzxid of that znode is therefore the first epoch
+ * of this directory, and earlier ISR memberships relied on a disk that no longer exists (R7).
+ *
+ * Every claim writes `/brokers/locations/N`, which therefore names the last process with this broker id. That write
+ * fails if another process has made a claim since this call, so `process` learns of every other process.
+ */
+export async function prepareClaim(
   session: CoordinatorSession,
   identity: BrokerIdentity,
-): Promise<readonly WriteOperation[]> {
+  process: BrokerProcess,
+): Promise<Claim> {
+  const path = paths.brokerLocation(identity.brokerId);
+  const [last, directory] = await Promise.all([session.getData(path), directoryWrite(session, identity)]);
+  const data = encodeLocation(identity, process.id);
+  if (last === undefined) return { writes: [directory, { kind: 'create', path, data }], ownZxid: undefined };
+  const { mzxid, version } = last.stat;
+  const isOwn = readable(() => decodeProcessId(path, last.data)) === process.id;
+  if (!isOwn) process.otherRegistered(mzxid);
+  return { writes: [directory, { kind: 'set-data', path, data, version }], ownZxid: isOwn ? mzxid : undefined };
+}
+
+async function directoryWrite(session: CoordinatorSession, identity: BrokerIdentity): Promise<WriteOperation> {
   const path = paths.brokerDirectory(identity.brokerId);
   const data = encodeDirectory({ directoryId: identity.directoryId, features: supportedFeatures });
   const existing = await session.getData(path);
-  if (existing === undefined) return [{ kind: 'create', path, data }];
-  if (readDirectory(existing) === identity.directoryId) {
-    return [{ kind: 'check', path, version: existing.stat.version }];
-  }
-  return [{ kind: 'set-data', path, data, version: existing.stat.version }];
+  if (existing === undefined) return { kind: 'create', path, data };
+  const { version } = existing.stat;
+  const isSame = readable(() => decodeDirectory(path, existing.data).directoryId) === identity.directoryId;
+  return isSame ? { kind: 'check', path, version } : { kind: 'set-data', path, data, version };
 }
 
-/** The location has its own znode, because a write to that of the directory would make the directory appear new. */
-async function locationWrites(
-  session: CoordinatorSession,
-  identity: BrokerIdentity,
-): Promise<readonly WriteOperation[]> {
-  const path = paths.brokerLocation(identity.brokerId);
-  const kind = (await session.exists(path)) === undefined ? 'create' : 'set-data';
-  return [{ kind, path, data: encodeLocation(identity) }];
-}
-
-/** An unreadable directory id is treated as a different directory, so earlier ISR memberships are not trusted. */
-function readDirectory(node: Znode): string | undefined {
+/** An unreadable id is treated as that of another directory or process, so earlier ISR memberships are not trusted. */
+function readable(decode: () => string | undefined): string | undefined {
   try {
-    return decodeDirectory(node.path, node.data).directoryId;
+    return decode();
   } catch {
     return undefined;
   }

@@ -115,6 +115,14 @@ const codecs: readonly {
   { name: 'partition state', value: state, encode: encodePartitionState, decode: decodePartitionState },
   { name: 'broker', value: broker, encode: encodeBroker, decode: decodeBroker },
   {
+    name: 'broker with former epochs',
+    value: fc
+      .tuple(broker, fc.array(fc.tuple(fc.maxSafeNat(), fc.maxSafeNat())))
+      .map(([registration, formerEpochs]) => ({ ...registration, formerEpochs })),
+    encode: encodeBroker,
+    decode: decodeBroker,
+  },
+  {
     name: 'location',
     value: broker.map(({ endpoints, rack }) => ({ endpoints, rack })),
     encode: encodeLocation,

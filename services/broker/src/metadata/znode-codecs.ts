@@ -2,6 +2,7 @@ import { type Endpoint, formatEndpointUri, parseEndpointUri, securityProtocols }
 import { decodeFeatures, encodeFeatures, type FeatureLevels } from './features.ts';
 import { decodeImpairments, encodeImpairments, type Impairments } from './impairments.ts';
 import { decodeLogEnds, encodeLogEnds, encodeProvenEnds, type LogEnds } from './log-ends.ts';
+import type { EpochRange } from './partition-state.ts';
 import { decodeReplicaList, encodeReplicaList } from './replica-list.ts';
 import { decodeSlowReports, encodeSlowReports, type SlowReport } from './slow-reports.ts';
 import { encodeJson, textLengthMax, ZnodeDecodeError, ZnodeFields } from './znode-fields.ts';
@@ -46,8 +47,10 @@ export interface BrokerRegistration extends BrokerLocation {
   readonly logEnds?: LogEnds | undefined;
   /** The zxid of the broker's metadata when it last renewed `logEnds`. */
   readonly logEndsZxid?: number | undefined;
-  /** The broker epoch with which this process first registered, if its session has expired since. */
+  /** The broker epoch since which only this process has registered, if its session has expired since. */
   readonly firstEpoch?: number | undefined;
+  /** The broker epochs that this process had before another process registered with its broker id. */
+  readonly formerEpochs?: readonly EpochRange[] | undefined;
   readonly refusals?: TruncationRefusals | undefined;
   /** The broker has waited `recovery.wait.max.ms` for the missing replicas of its partitions. */
   readonly hasWaited?: boolean | undefined;
@@ -109,6 +112,7 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
     proven_ends: broker.logEnds && encodeProvenEnds(broker.logEnds),
     log_ends_zxid: broker.logEndsZxid,
     first_epoch: broker.firstEpoch,
+    former_epochs: broker.formerEpochs?.map(([first, last]) => ({ first, last })),
     ignores_case: broker.ignoresCase || undefined,
     waited: broker.hasWaited || undefined,
     refusals: broker.refusals?.size ? Object.fromEntries([...broker.refusals].slice(0, listedReplicasMax)) : undefined,
@@ -139,10 +143,15 @@ export function decodeBroker(path: string, data: Uint8Array): BrokerRegistration
     ...(fields.has('log_ends') && { logEnds: decodeLogEnds(fields.object('log_ends'), provenEnds) }),
     ...(fields.has('log_ends_zxid') && { logEndsZxid: fields.integer('log_ends_zxid', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.has('first_epoch') && { firstEpoch: fields.integer('first_epoch', 0, Number.MAX_SAFE_INTEGER) }),
+    ...(fields.has('former_epochs') && { formerEpochs: fields.objects('former_epochs').map(decodeEpochRange) }),
     ...(fields.flag('ignores_case') && { ignoresCase: true }),
     ...(fields.flag('waited') && { hasWaited: true }),
     ...(fields.has('refusals') && { refusals: decodeRefusals(fields.object('refusals')) }),
   };
+}
+
+function decodeEpochRange(fields: ZnodeFields): EpochRange {
+  return [fields.integer('first', 0, Number.MAX_SAFE_INTEGER), fields.integer('last', 0, Number.MAX_SAFE_INTEGER)];
 }
 
 function decodeOffline(registration: ZnodeFields): DamagedReplicas {
@@ -155,8 +164,13 @@ function decodeRefusals(fields: ZnodeFields): TruncationRefusals {
   return new Map(fields.names().map((key) => [key, fields.integer(key)]));
 }
 
-export function encodeLocation(location: BrokerLocation): Uint8Array {
-  return encodeJson({ version: 1, ...locationFields(location) });
+export function encodeLocation(location: BrokerLocation, processId?: string): Uint8Array {
+  return encodeJson({ version: 1, ...locationFields(location), process_id: processId });
+}
+
+/** The process that has written a location. Releases before 0.9.0 name none. */
+export function decodeProcessId(path: string, data: Uint8Array): string | undefined {
+  return ZnodeFields.parse(path, data).optionalText('process_id');
 }
 
 export function decodeLocation(path: string, data: Uint8Array): BrokerLocation {

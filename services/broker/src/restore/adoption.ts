@@ -5,7 +5,7 @@ import { applySnapshot } from '../metadata/metadata-builder.ts';
 import { emptyImage } from '../metadata/metadata-image.ts';
 import { encodePartitionState } from '../metadata/partition-state-codec.ts';
 import { decodeProducerIdBlock, encodeProducerIdBlock } from '../metadata/producer-id-block.ts';
-import { createIfMissing } from '../metadata/registration.ts';
+import { type Claim, createIfMissing } from '../metadata/registration.ts';
 import { encodeConfig, encodeControllerEpoch, encodeTopic } from '../metadata/znode-codecs.ts';
 import { encodeJson, ZnodeFields } from '../metadata/znode-fields.ts';
 import { paths, rootPaths } from '../metadata/znode-paths.ts';
@@ -44,12 +44,12 @@ const empty = new Uint8Array();
 
 type Znodes = ReadonlyMap<string, Znode>;
 
-/** Writes the report in parts, and then names them in one write together with the broker's data directory. */
+/** Writes the report in parts, and then names them in one write together with the claim of the broker id. */
 export async function publishReport(
   session: CoordinatorSession,
   brokerId: number,
   report: LogReport,
-  directoryWrites: () => Promise<readonly WriteOperation[]>,
+  claim: () => Promise<Claim>,
 ): Promise<void> {
   for (const path of rootPaths) if (path !== paths.brokerIds) await createIfMissing(session, path, empty);
   const bytes = encodeReport(report);
@@ -61,7 +61,7 @@ export async function publishReport(
   }
   const path = recoveryPaths.report(brokerId);
   const kind = (await session.exists(path)) === undefined ? 'create' : 'set-data';
-  await session.write([{ kind, path, data: encodeJson({ brokerId, parts }) }, ...(await directoryWrites())]);
+  await session.write([{ kind, path, data: encodeJson({ brokerId, parts }) }, ...(await claim()).writes]);
 }
 
 /**

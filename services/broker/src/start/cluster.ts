@@ -5,21 +5,27 @@ import {
   openSession,
   type SessionOptions,
 } from '@naru/coordinator-client';
-import { hostIdOf, isDiskError } from '@naru/runtime';
+import { connectToPeer, createRpc, RpcError } from '@naru/rpc';
+import { formatAddress, hostIdOf, isDiskError, type Runtime, randomUuid } from '@naru/runtime';
 import { storedClusterId } from '../log/files/log-manifest.ts';
 import { StorageError } from '../log/log-errors.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
+import { BrokerProcess } from '../metadata/broker-process.ts';
 import { isCoordinatorError } from '../metadata/coordinator-errors.ts';
 import { addressOf, type Endpoint } from '../metadata/endpoint.ts';
 import type { LogEnd, LogEnds } from '../metadata/log-ends.ts';
 import { ClusterMembership } from '../metadata/membership.ts';
 import { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { ensureClusterId, ensureTree } from '../metadata/registration.ts';
+import type { BrokerLocation } from '../metadata/znode-codecs.ts';
 import type { OwnHost } from '../replication/removal/cleanup-witnesses.ts';
 import { readBackup } from '../restore/metadata-backup.ts';
 import type { BrokerContext } from './broker-context.ts';
 import { CoordinatorLink } from './coordinator-link.ts';
+
+/** How long a starting broker waits for a response from the former address of its broker id. */
+const rivalTimeoutMs = 1_000;
 
 /** Returns the means of opening sessions with the coordinators. */
 export function coordinatorSessions({ config, health }: BrokerContext): SessionOptions {
@@ -93,6 +99,8 @@ export interface ClusterIdentity {
   readonly clusterId: string;
   readonly endpoints: readonly Endpoint[];
   readonly logs: LogManager;
+  /** Connects to the inter-broker listeners. */
+  readonly internalRuntime: Runtime;
 }
 
 /** Prepares the membership in the cluster. The broker only joins when its other parts are ready. */
@@ -112,7 +120,8 @@ export function prepareMembership(context: BrokerContext, identity: ClusterIdent
     damaged: logs.damaged,
     ignoresCase: logs.ignoresCase,
   };
-  const link = new CoordinatorLink(context, { sessions, clusterId, identity: registered, logs, publisher });
+  const process = new BrokerProcess(randomUuid(random));
+  const link = new CoordinatorLink(context, { sessions, clusterId, identity: registered, process, logs, publisher });
   const membership = new ClusterMembership({
     openSession: async (signal) => {
       const session = await link.open(signal);
@@ -122,6 +131,8 @@ export function prepareMembership(context: BrokerContext, identity: ClusterIdent
     sessionTimeoutMs: config['session.timeout.ms'],
     identity: registered,
     logEnds: () => logEndsOf(logs.logs),
+    process,
+    respondsElsewhere: (other) => respondsElsewhere(context, identity, other),
     clusterId,
     publisher,
     timers,
@@ -138,6 +149,26 @@ export function prepareMembership(context: BrokerContext, identity: ClusterIdent
   });
   parts.started('membership', () => membership.stop());
   return { host: { id: hostId, name }, publisher, membership, coordinators: link };
+}
+
+async function respondsElsewhere(
+  { config }: BrokerContext,
+  own: ClusterIdentity,
+  other: BrokerLocation,
+): Promise<boolean> {
+  const [address, ownAddress] = [other, own].map((each) => addressOf(each, config.listening.interBroker));
+  if (address === undefined || (ownAddress && formatAddress(address) === formatAddress(ownAddress))) return false;
+  const expected = { kind: 'broker', clusterId: own.clusterId, nodeId: config['broker.id'] } as const;
+  try {
+    const channel = await connectToPeer(createRpc(own.internalRuntime), address, expected, {
+      timeoutMs: rivalTimeoutMs,
+    });
+    void channel.close();
+    return true;
+  } catch (error) {
+    if (error instanceof RpcError) return false;
+    throw error;
+  }
 }
 
 function logEndsOf(logs: Iterable<PartitionLog>): LogEnds {

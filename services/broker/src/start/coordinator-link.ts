@@ -7,12 +7,13 @@ import {
 } from '@naru/coordinator-client';
 import { assert, sleep } from '@naru/runtime';
 import type { LogManager } from '../log/log-manager.ts';
+import type { BrokerProcess } from '../metadata/broker-process.ts';
 import { isCoordinatorError } from '../metadata/coordinator-errors.ts';
 import { ForeignClusterError } from '../metadata/membership.ts';
 import { applySnapshot } from '../metadata/metadata-builder.ts';
 import { emptyImage, topicById } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
-import { type BrokerIdentity, createIfMissing, directoryWrites } from '../metadata/registration.ts';
+import { type BrokerIdentity, createIfMissing, prepareClaim } from '../metadata/registration.ts';
 import { decodeClusterId } from '../metadata/znode-codecs.ts';
 import { paths } from '../metadata/znode-paths.ts';
 import { adopt, publishReport, recoveryPaths } from '../restore/adoption.ts';
@@ -31,6 +32,7 @@ export interface CoordinatorLinkOptions {
   readonly sessions: SessionOptions;
   readonly clusterId: string;
   readonly identity: BrokerIdentity;
+  readonly process: BrokerProcess;
   readonly logs: LogManager;
   readonly publisher: MetadataPublisher;
 }
@@ -135,7 +137,7 @@ export class CoordinatorLink {
 
   /** Returns whether the broker may register. It has no registration, so it neither leads nor follows. */
   async #reconcile(session: CoordinatorSession, known: KnownQuorum): Promise<boolean> {
-    const { clusterId, identity, logs } = this.#options;
+    const { clusterId, identity, process, logs } = this.#options;
     const served = await servedCluster(session);
     if (served !== clusterId) {
       throw new ForeignClusterError(
@@ -157,7 +159,7 @@ export class CoordinatorLink {
     const mayReport = !logs.directories.hasOffline || (await session.exists(recoveryPaths.lost(identity.brokerId)));
     if (mayReport && this.#reportedGeneration !== known.generation) {
       const report = reportOf(logs.logs, this.#backup.catalog);
-      await publishReport(session, identity.brokerId, report, () => directoryWrites(session, identity));
+      await publishReport(session, identity.brokerId, report, () => prepareClaim(session, identity, process));
       this.#reportedGeneration = known.generation;
     }
     const missing = (await adopt(session, this.#context.logger)).join(',');

@@ -293,12 +293,19 @@ function hasWaitEnded({ view, replicas, adding }: Candidate, { brokerId }: Membe
   return hasWaited(brokerId) && (2 * waitedCount > settled.length || waitedCount === settled.length - 1);
 }
 
-/** The current incarnations of the members whose process has not exited. Their sessions may have expired. */
+/**
+ * The current incarnations of the members whose process is the registered one. Their sessions may have expired. A
+ * process inherits only its own memberships (row 122).
+ */
 function runningMembers(candidate: Candidate, members: readonly Member[]): readonly Member[] {
+  const { brokers, directories } = candidate.view.image;
   return members.flatMap(({ brokerId, brokerEpoch }) => {
-    const broker = candidate.view.image.brokers.get(brokerId);
+    const broker = brokers.get(brokerId);
     if (broker === undefined || isDamaged(candidate, brokerId)) return [];
-    const isRunning = (broker.firstEpoch ?? broker.epoch) <= brokerEpoch && brokerEpoch <= broker.epoch;
+    // A broker before release 0.9.0 also claims the epochs of a replacement, which a new directory reveals.
+    const firstEpoch = Math.max(broker.firstEpoch ?? broker.epoch, directories.get(brokerId)?.since ?? 0);
+    const own = [[firstEpoch, broker.epoch] as const, ...(broker.formerEpochs ?? [])];
+    const isRunning = own.some(([first, last]) => first <= brokerEpoch && brokerEpoch <= last);
     return isRunning ? [{ brokerId, brokerEpoch: broker.epoch }] : [];
   });
 }

@@ -98,6 +98,13 @@ describe('an election among restarted members (row 66)', () => {
     expect(decide(cluster, { minIsr })).toMatchObject({ reason: 'elected-eligible', after: { leader: 2 } });
   });
 
+  it('row 122: waits when a broker of release 0.8.0 claims the membership of its replacement', async () => {
+    const { cluster, members } = await allKilled();
+    const firstEpoch = (members[2]?.brokerEpoch as number) - 1;
+    await cluster.start(2, { ...endingAt(100), directoryId: 'the disk before the replacement', firstEpoch });
+    expect(decide(cluster, { minIsr })).toBeUndefined();
+  });
+
   it('waits when the process restarted before its session expired', async () => {
     const { cluster } = await allKilled();
     const firstEpoch = await cluster.start(2, endingAt(100));

@@ -1,9 +1,10 @@
 import type { WriteOperation } from '@naru/coordinator-client';
+import { BrokerProcess } from '../broker-process.ts';
 import { applySnapshot } from '../metadata-builder.ts';
 import { emptyImage, type MetadataImage } from '../metadata-image.ts';
 import type { PartitionState } from '../partition-state.ts';
 import { encodePartitionState } from '../partition-state-codec.ts';
-import { type BrokerIdentity, ensureTree, registerBroker } from '../registration.ts';
+import { type BrokerIdentity, ensureTree, type Registrant, registerBroker } from '../registration.ts';
 import { encodeConfig, encodeTopic } from '../znode-codecs.ts';
 import { paths } from '../znode-paths.ts';
 import { CoordinatorModel, type ModelSession } from './coordinator-model.ts';
@@ -27,6 +28,13 @@ export function identityOf(brokerId: number, extra: Partial<BrokerIdentity> = {}
   };
 }
 
+let processesCount = 0;
+
+/** A process that has just started, and reaches no other one. */
+export function newProcess(): Registrant {
+  return { process: new BrokerProcess(`process-${++processesCount}`), respondsElsewhere: async () => false };
+}
+
 /** The znodes of a cluster, created with the operations of the production code. `image` is a broker's view of them. */
 export class ClusterModel {
   readonly coordinator = new CoordinatorModel();
@@ -44,12 +52,14 @@ export class ClusterModel {
   #image = emptyImage;
 
   /** Registers a new incarnation, with the data directory of the previous one, and returns its epoch. */
-  async start(brokerId: number, extra: Partial<BrokerIdentity> = {}): Promise<number> {
+  async start(brokerId: number, extra: Partial<BrokerIdentity> = {}, registrant = newProcess()): Promise<number> {
     const session = this.coordinator.openSession();
     this.sessions.set(brokerId, session);
     const directoryId = extra.directoryId ?? this.#directories.get(brokerId) ?? `directory-${brokerId}`;
     this.#directories.set(brokerId, directoryId);
-    return registerBroker(session, identityOf(brokerId, { ...extra, directoryId }));
+    const epoch = await registerBroker(session, identityOf(brokerId, { ...extra, directoryId }), registrant);
+    registrant.process.registered(epoch);
+    return epoch;
   }
 
   kill(brokerId: number): void {
