@@ -55,7 +55,7 @@ export const codeAreas: readonly Area[] = [
   },
   {
     paths: [`${broker}/{controller,metadata}/**`],
-    tests: ['simulation/{controller,replication}/*', 'processes/rolling-upgrade'],
+    tests: ['simulation/{controller,procedures,replication}/*', 'processes/{replaced-broker,rolling-upgrade}'],
     stages: ['seeds', 'exhaustive'],
   },
   {

@@ -168,12 +168,6 @@ export class RestoredRun {
     const { world } = this;
     const replicas = new ReplicaChecker(world, this.#truth, this.#atlas);
     const coordinators = new CoordinatorChecker(world);
-    world.observe({
-      brokerStarted: () => {},
-      brokerEnded: (id) => replicas.brokerEnded(id),
-      coordinatorStarted: () => {},
-      coordinatorEnded: (id) => coordinators.ended(id),
-    });
     world.sim.afterEvent((host) => {
       for (const [id, coordinator] of world.coordinators) coordinators.afterEvent(id, coordinator);
       const broker = host?.startsWith('b') ? world.brokers.get(idOf(host)) : undefined;

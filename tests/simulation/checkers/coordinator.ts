@@ -4,43 +4,35 @@ import { require } from '../swarm/violation.ts';
 import type { World } from '../swarm/world.ts';
 
 interface Seen {
+  readonly id: number;
   zxid: number;
   commitIndex: number;
   term: number;
 }
-
-type Image = NonNullable<Broker['publisher']['image']>;
 
 /**
  * Checks Z1, Z4–Z7 and Z11 on the coordinators, and Z9 and Z10 on the metadata images of the brokers that watch them.
  */
 export class CoordinatorChecker {
   readonly #world: World;
-  readonly #leaders = new Map<number, number>();
+  /** By term. A process is identified by its state, because two processes can have one node id. */
+  readonly #leaders = new Map<number, Seen>();
   readonly #chains = new Map<number, number>();
-  readonly #seen = new Map<number, Seen>();
+  readonly #seen = new WeakMap<Coordinator, Seen>();
   /** Zxid of the metadata image of each running broker (Z9). */
-  readonly #images = new Map<number, number>();
+  readonly #images = new WeakMap<Broker, number>();
   highestTerm = 0;
 
   constructor(world: World) {
     this.#world = world;
   }
 
-  ended(id: number): void {
-    this.#seen.delete(id);
-  }
-
-  brokerEnded(id: number): void {
-    this.#images.delete(id);
-  }
-
   afterEvent(id: number, coordinator: Coordinator): void {
     const { zxid } = coordinator.tree();
-    let seen = this.#seen.get(id);
+    let seen = this.#seen.get(coordinator);
     if (seen === undefined) {
-      seen = { zxid: -1, commitIndex: -1, term: -1 };
-      this.#seen.set(id, seen);
+      seen = { id, zxid: -1, commitIndex: -1, term: -1 };
+      this.#seen.set(coordinator, seen);
     }
     this.#checkRole(id, coordinator, seen);
     if (zxid !== seen.zxid) this.#checkApplied(id, coordinator, seen);
@@ -67,22 +59,22 @@ export class CoordinatorChecker {
     seen.commitIndex = commitIndex;
     if (role !== 'leader') return;
     const leader = this.#leaders.get(term);
-    require(leader === undefined || leader === id, 'Z1', () => `term ${term} is led by c${leader} and c${id}`);
-    this.#leaders.set(term, id);
+    require(leader === undefined || leader === seen, 'Z1', () => `term ${term} is led by c${leader?.id} and c${id}`);
+    this.#leaders.set(term, seen);
     this.highestTerm = Math.max(this.highestTerm, term);
   }
 
   /** Z9, Z10: a broker's metadata image only moves forward, and two images of one version are equal. */
-  brokerSees(id: number): void {
-    const image = this.#world.brokers.get(id)?.publisher.image;
-    if (image === undefined) return;
-    const before = this.#images.get(id) ?? 0;
-    if (image.zxid !== before) this.#checkImage(id, image, before);
+  brokerSees(broker: Broker): void {
+    const before = this.#images.get(broker) ?? 0;
+    if (broker.publisher.image.zxid !== before) this.#checkImage(broker, before);
   }
 
-  #checkImage(id: number, image: Image, before: number): void {
+  #checkImage(broker: Broker, before: number): void {
+    const { id, publisher } = broker;
+    const { image } = publisher;
     require(image.zxid > before, 'Z9', () => `b${id}: its metadata image moves from ${before} to ${image.zxid}`);
-    this.#images.set(id, image.zxid);
+    this.#images.set(broker, image.zxid);
     for (const topic of image.topics.values()) {
       for (const [index, { state, stateVersion, stateZxid }] of topic.partitions.entries()) {
         if (state === undefined) continue;

@@ -1,3 +1,4 @@
+import type { Broker } from '@naru/broker';
 import { require } from '../swarm/violation.ts';
 import type { World } from '../swarm/world.ts';
 import type { CommittedState, Member, Tree } from './control.ts';
@@ -8,8 +9,9 @@ import type { Truth } from './truth.ts';
 export class MembershipChecker {
   readonly #world: World;
   readonly #truth: Truth;
-  /** By broker: which process of its machine had which broker epoch. */
-  readonly #observers = new Map<number, Map<number, number>>();
+  /** The broker epochs that processes have had, and the latest one of each process. */
+  readonly #epochs = new Set<number>();
+  readonly #epochOf = new WeakMap<Broker, number>();
 
   constructor(world: World, truth: Truth) {
     this.#world = world;
@@ -19,13 +21,18 @@ export class MembershipChecker {
     );
   }
 
-  /** R7: each process registers as a new incarnation. */
-  registered(brokerId: number, brokerEpoch: number, life: number): void {
-    const lives = this.#observers.get(brokerId) ?? new Map<number, number>();
-    const other = lives.get(brokerEpoch);
-    if (other === life) return;
-    require(other === undefined, 'R7', () => `b${brokerId} has broker epoch ${brokerEpoch} in two processes`);
-    this.#observers.set(brokerId, lives.set(brokerEpoch, life));
+  /** R7: each process registers as a new incarnation, and gives it up when it sees that its registration is gone. */
+  afterEvent(broker: Broker): void {
+    if (broker.self === undefined) return;
+    const { brokerId, brokerEpoch } = broker.self;
+    const { zxid, brokers } = broker.publisher.image;
+    require(zxid < brokerEpoch || brokers.get(brokerId)?.epoch === brokerEpoch, 'R7', () =>
+      `b${brokerId} acts in broker epoch ${brokerEpoch}, but its metadata has ${brokers.get(brokerId)?.epoch}`);
+    if (this.#epochOf.get(broker) === brokerEpoch) return;
+    require(!this.#epochs.has(brokerEpoch), 'R7', () =>
+      `b${brokerId} has broker epoch ${brokerEpoch} in two processes`);
+    this.#epochs.add(brokerEpoch);
+    this.#epochOf.set(broker, brokerEpoch);
   }
 
   #changed(
@@ -78,22 +85,23 @@ export class MembershipChecker {
 
   /** R2: every running member of ISR and ELR has all committed records, synced to disk if `flush.before.ack` is set. */
   check(topic: string, partition: number): void {
-    const { control, brokers } = this.#world;
+    const { control, brokers, formerBrokers } = this.#world;
     const state = control.stateOf(topic, partition);
     const topicId = control.topicIdOf(topic);
     if (state === undefined || topicId === undefined) return;
     const truth = this.#truth.of(topicId, partition, topic);
     const { flushBeforeAck } = this.#world.topicParameters(topic);
     for (const member of [...state.isr, ...state.elr]) {
-      const broker = brokers.get(member.brokerId);
-      if (broker?.self?.brokerEpoch !== member.brokerEpoch) continue;
+      const processes = [brokers.get(member.brokerId), ...formerBrokers];
+      const broker = processes.find((each) => each?.self?.brokerEpoch === member.brokerEpoch);
+      if (broker === undefined) continue;
       const log = broker.replicas.partitionById(topicId, partition)?.log;
       // A broker that has reported a damaged log does not lead, even if it is elected.
       if (log === undefined || broker.replicas.damaged.includes(`${topicId}:${partition}`)) continue;
       let end = flushBeforeAck ? log.flushedOffset : log.writtenOffset;
       if (end < truth.highWatermark) {
         // After a start on a full disk, a log does not count its synced batches until it can write its small files.
-        const { tree } = this.#world.node(`b${member.brokerId}`).disk;
+        const { tree } = this.#world.machineOf(broker).disk;
         if (log.segments.every((segment) => tree.fileAt(segment.path('.log')).isDurable)) end = writtenEndMin(log);
       }
       require(end >= truth.highWatermark, 'R2', () =>

@@ -1,4 +1,5 @@
 import type { Broker } from '@naru/broker';
+import type { SimulatedNode } from '@naru/runtime/simulated';
 import type { FaultAtlas } from '../swarm/fault-atlas.ts';
 import { require } from '../swarm/violation.ts';
 import type { World } from '../swarm/world.ts';
@@ -13,8 +14,8 @@ interface Seen {
   readonly replica: Replica;
   readonly truth: PartitionTruth;
   readonly cursor: LogCursor;
-  /** By broker: the durable end of its replica when it was last checked. A disk outlives its process. */
-  readonly durable: Map<number, number>;
+  /** By machine: the durable end of its replica when it was last checked. A disk outlives its process. */
+  readonly durable: Map<SimulatedNode, number>;
   role: string;
   leader: Replica['state']['leader'];
   leaderEpoch: number;
@@ -40,8 +41,8 @@ export class ReplicaChecker {
   readonly #truth: Truth;
   readonly #atlas: FaultAtlas;
   readonly #secondCopy: SecondCopyChecker;
-  readonly #seen = new Map<number, Map<Replica, Seen>>();
-  readonly #durable = new Map<PartitionTruth, Map<number, number>>();
+  readonly #seen = new WeakMap<Broker, Map<Replica, Seen>>();
+  readonly #durable = new Map<PartitionTruth, Map<SimulatedNode, number>>();
 
   constructor(world: World, truth: Truth, atlas: FaultAtlas) {
     this.#world = world;
@@ -50,15 +51,11 @@ export class ReplicaChecker {
     this.#secondCopy = new SecondCopyChecker(world);
   }
 
-  brokerEnded(id: number): void {
-    this.#seen.delete(id);
-  }
-
   afterEvent(broker: Broker): void {
-    let seen = this.#seen.get(broker.id);
+    let seen = this.#seen.get(broker);
     if (seen === undefined) {
       seen = new Map();
-      this.#seen.set(broker.id, seen);
+      this.#seen.set(broker, seen);
     }
     for (const { partition } of broker.replicas.hosted) {
       if (partition === undefined) continue;
@@ -74,7 +71,7 @@ export class ReplicaChecker {
 
   #first(replica: Replica): Seen {
     const truth = this.#truth.of(replica.topicId, replica.index, replica.topic);
-    const durable = this.#durable.get(truth) ?? new Map<number, number>();
+    const durable = this.#durable.get(truth) ?? new Map<SimulatedNode, number>();
     this.#durable.set(truth, durable);
     return {
       replica,
@@ -95,7 +92,8 @@ export class ReplicaChecker {
   #checkProofs(broker: Broker, { replica, durable }: Seen): void {
     const { unprovenFrom } = replica.log;
     if (unprovenFrom === undefined || this.#isDamaged(broker.id, replica)) return;
-    const end = this.#world.topicParameters(replica.topic).flushBeforeAck ? (durable.get(broker.id) ?? 0) : 0;
+    const { flushBeforeAck } = this.#world.topicParameters(replica.topic);
+    const end = flushBeforeAck ? (durable.get(this.#world.machineOf(broker)) ?? 0) : 0;
     require(unprovenFrom >= end, 'R13', () =>
       `${at(broker, replica)}: has no proof from offset ${unprovenFrom}, but has counted ${end} as durable`);
   }
@@ -141,12 +139,15 @@ export class ReplicaChecker {
     seen.lastStableOffset = replica.lastStableOffset;
     seen.logEndOffset = logEndOffset;
     seen.flushedOffset = flushedOffset;
-    seen.durable.set(broker.id, replica.log.config['flush.before.ack'] ? flushedOffset : writtenOffset);
+    seen.durable.set(
+      this.#world.machineOf(broker),
+      replica.log.config['flush.before.ack'] ? flushedOffset : writtenOffset,
+    );
   }
 
   /** R4: a leader keeps a follower's position for a whole epoch, so a process has only one log in each epoch. */
   #checkReplaced(broker: Broker, { replica, truth }: Seen): void {
-    for (const earlier of this.#seen.get(broker.id)?.values() ?? []) {
+    for (const earlier of this.#seen.get(broker)?.values() ?? []) {
       require(earlier.truth !== truth || earlier.leaderEpoch < replica.leaderEpoch, 'R4', () =>
         `${at(broker, replica)}: replaces a log that was in epoch ${earlier.leaderEpoch}`);
     }
@@ -197,7 +198,7 @@ export class ReplicaChecker {
     // B1 checks the records below the local log.
     if (last.baseOffset < replica.log.logStartOffset && this.#world.parameters.backup !== undefined) return;
     // Records of one epoch have one writer (R5), so if the last batch matches, all earlier batches match.
-    const node = this.#world.node(`b${broker.id}`);
+    const node = this.#world.machineOf(broker);
     const [own] = cursor.read(node.disk, replica.log.directory, last.baseOffset, last.endOffset);
     require(own?.leaderEpoch === last.leaderEpoch && own.crc === last.crc, 'R1', () =>
       `${leader} leads ${truth.name} with ${own && describe(own)} where ${describe(last)} is committed`);
@@ -256,7 +257,7 @@ export class ReplicaChecker {
         this.#checkFollower(broker, replica, member);
       }
     }
-    const node = this.#world.node(`b${broker.id}`);
+    const node = this.#world.machineOf(broker);
     const isChanged = this.#isChanged(broker.id, replica);
     if (isChanged) seen.cursor.forget();
     // A log can start within a batch, and so can the high watermark of a replica that has just opened.
@@ -274,12 +275,12 @@ export class ReplicaChecker {
     for (const id of this.#world.control.replicasOfTopic(replica.topicId, replica.index)) {
       if (id === broker.id) continue;
       // A log that the run has damaged counts, because the broker had the records.
-      const end = this.#isDamaged(id, replica) ? Number.POSITIVE_INFINITY : (seen.durable.get(id) ?? -1);
-      if (end >= highWatermark) holders++;
+      const holds = (machine: SimulatedNode): boolean => (seen.durable.get(machine) ?? -1) >= highWatermark;
+      if (this.#isDamaged(id, replica) || this.#world.machinesOf(`b${id}`).some(holds)) holders++;
     }
     if (holders < 2 && isNew && isStillLeader) this.#secondCopy.committedAlone(replica);
     require(holders >= minInSync, 'R10', () =>
-      `${at(broker, replica)}: HW ${highWatermark} with ${holders} holders, its own end is ${own}, others ${JSON.stringify([...seen.durable])}; min.insync.replicas is ${minInSync}`);
+      `${at(broker, replica)}: HW ${highWatermark} with ${holders} holders, its own end is ${own}, others ${[...seen.durable].map(([{ name }, end]) => `${name} ${end}`)}; min.insync.replicas is ${minInSync}`);
   }
 }
 

@@ -15,6 +15,7 @@ import { lostFileMutants } from './lost-file-mutants.ts';
 import { membershipMutants } from './membership-mutants.ts';
 import { memoryMutants } from './memory-mutants.ts';
 import type { Mutant } from './mutant.ts';
+import { procedureMutants } from './procedure-mutants.ts';
 import { producerMutants } from './producer-mutants.ts';
 import { readMutants } from './read-mutants.ts';
 import { requestMutants } from './request-mutants.ts';
@@ -416,6 +417,7 @@ export const mutants: readonly Mutant[] = [
   ...resourceMutants,
   ...memoryMutants,
   ...electionMutants,
+  ...procedureMutants,
   ...shareMutants,
   ...scheduleMutants,
   ...consumerMutants,

@@ -1,6 +1,6 @@
 import { backupSeedsBase } from '../backup/parameters.ts';
 import { queueSeedsBase } from '../queues/parameters.ts';
-import { drawParameters, type Parameters, reminderSeedsBase } from '../swarm/parameters.ts';
+import { drawParameters, type Parameters, procedureSeedsBase, reminderSeedsBase } from '../swarm/parameters.ts';
 
 interface Workload {
   /** Its seeds are above this number. */
@@ -24,6 +24,10 @@ const workloads = {
   },
   'tiered-backup': { base: backupSeedsBase, includes: ({ backup, queue }) => !!backup?.topicSettings && !queue },
   schedules: { base: reminderSeedsBase, includes: ({ backup }) => backup === undefined },
+  replacements: {
+    base: procedureSeedsBase,
+    includes: ({ faults }) => faults.some(({ kind }) => kind === 'copy-broker' || kind === 'restore-broker'),
+  },
 } satisfies Record<string, Workload>;
 
 export type WorkloadName = keyof typeof workloads;

@@ -1,6 +1,7 @@
 import type { SimulatedNode } from '@naru/runtime/simulated';
 import type { Death } from '../swarm/crash-points.ts';
-import { dataDirectories, type World } from '../swarm/world.ts';
+import { dataDirectories } from '../swarm/parameters.ts';
+import type { World } from '../swarm/world.ts';
 
 type Heal = () => void;
 

@@ -205,22 +205,13 @@ export class ServiceStage {
   #checkEvents(): void {
     const { world } = this;
     const replicas = new ReplicaChecker(world, this.#truth, this.#atlas);
-    world.observe({
-      brokerStarted: () => {},
-      brokerEnded: (id) => {
-        replicas.brokerEnded(id);
-        this.#coordinators.brokerEnded(id);
-      },
-      coordinatorStarted: () => {},
-      coordinatorEnded: (id) => this.#coordinators.ended(id),
-    });
     world.sim.afterEvent((node = '') => {
       const id = idOf(node);
       const coordinator = node.startsWith('c') ? world.coordinators.get(id) : undefined;
       if (coordinator !== undefined) this.#coordinators.afterEvent(id, coordinator);
       const broker = node.startsWith('b') ? world.brokers.get(id) : undefined;
       if (broker === undefined) return;
-      this.#coordinators.brokerSees(id);
+      this.#coordinators.brokerSees(broker);
       replicas.afterEvent(broker);
     });
   }

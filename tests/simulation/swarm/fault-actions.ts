@@ -20,6 +20,7 @@ import type {
   FaultKind,
   HostKind,
   OperationKind,
+  ProcedureKind,
   QueueKind,
   ReminderKind,
   SlowKind,
@@ -164,7 +165,7 @@ const calls: readonly (DiskCall | undefined)[] = [
 
 type PlainKind = Exclude<
   FaultKind,
-  AmbushKind | HostKind | SlowKind | BackupKind | OperationKind | QueueKind | ReminderKind
+  AmbushKind | HostKind | SlowKind | BackupKind | OperationKind | ProcedureKind | QueueKind | ReminderKind
 >;
 
 export const actions: Readonly<Record<PlainKind, Action>> = {

@@ -1,5 +1,6 @@
 import type { Backup } from '../backup/backup.ts';
 import { backupFaults } from '../backup/faults.ts';
+import { procedureFaults } from '../procedures/faults.ts';
 import { queueFaults } from '../queues/faults.ts';
 import type { Queue } from '../queues/queue.ts';
 import { reminderFaults } from '../schedules/faults.ts';
@@ -29,6 +30,7 @@ const allActions = {
   ...hostFaults,
   ...backupFaults,
   ...reminderFaults,
+  ...procedureFaults,
 };
 
 /** Injects the faults of a schedule. */
@@ -75,8 +77,9 @@ export class FaultScript {
   schedule(faults: readonly Fault[]): void {
     if (faults.some(({ kind }) => kind in ambushes)) this.#world.sim.afterEvent((host) => this.#checkAmbushes(host));
     for (const fault of faults) this.#world.sim.at(fault.atMs, () => this.#strike(fault));
-    if (faults.some(({ kind }) => kind === 'damage-broker')) this.#backUp(this.atlas.host);
-    if (faults.some(({ kind }) => kind === 'damage-coordinator')) this.#backUp('c1');
+    const has = (...kinds: FaultKind[]): boolean => faults.some(({ kind }) => kinds.includes(kind));
+    if (has('damage-broker', 'restore-broker')) this.#backUp(this.atlas.host);
+    if (has('damage-coordinator', 'reinstall-coordinator')) this.#backUp('c1');
   }
 
   #backUp(host: string): void {
@@ -91,6 +94,7 @@ export class FaultScript {
     this.#healed = true;
     const { sim, crashPoints, parameters } = this.#world;
     crashPoints.disarmAll();
+    for (const former of this.#world.formerHosts) this.#world.retire(former);
     sim.network.healAll();
     this.#world.restoreDisks();
     for (const node of sim.nodes) {

@@ -1,7 +1,6 @@
-import { pick } from './parameters.ts';
+import { dataDirectories, pick } from './parameters.ts';
 import { type Action, brokerHosts, type Scene } from './scene.ts';
 import type { OperationKind } from './schedule.ts';
-import { dataDirectories } from './world.ts';
 
 /** In bytes per second. A move can finish only if the throttle exceeds the rate of the producers. */
 const throttleOf = ({ random }: Scene): number => pick([2_000_000, 20_000_000, Number.POSITIVE_INFINITY], random);

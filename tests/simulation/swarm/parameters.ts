@@ -7,6 +7,7 @@ import {
   drawAddressFaults,
   drawBackupFaults,
   drawHostFaults,
+  drawProcedures,
   drawQueueFaults,
   drawReminderFaults,
   drawSchedule,
@@ -16,6 +17,9 @@ import {
   lastingKinds,
   type Weather,
 } from './schedule.ts';
+
+/** The data directories of a broker that has two. Other brokers use only the first. */
+export const dataDirectories = ['/data', '/data2'] as const;
 
 export interface TopicParameters {
   readonly name: string;
@@ -100,6 +104,8 @@ export interface Parameters {
   readonly hasAccess: boolean;
   /** Whether nodes are added and removed, brokers have two data directories, and consumers read from followers. */
   readonly hasOperations: boolean;
+  /** Whether brokers advertise the address of their machine, so that a replacement has another address. */
+  readonly hasMachineAddresses?: boolean;
   /** A file descriptor budget so small that brokers close and reopen their files continuously. */
   readonly descriptorsMax: number | undefined;
   readonly transactions: TransactionParameters | undefined;
@@ -130,7 +136,11 @@ export const reminderSeedsBase = 4_000_000_000;
 /** Seeds above this number have slow hosts. */
 export const slowSeedsBase = 5_000_000_000;
 
+/** Seeds above this number follow the procedures of the operator's manual. */
+export const procedureSeedsBase = 6_000_000_000;
+
 export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'): Parameters {
+  if (seed > procedureSeedsBase) return drawClusterWithProcedures(seed);
   if (seed > slowSeedsBase) return drawClusterWithSlowHosts(seed);
   if (seed > reminderSeedsBase) return drawClusterWithReminders(seed);
   if (seed > backupSeedsBase) return drawClusterWithBackup(seed);
@@ -204,6 +214,30 @@ function drawClusterWithSlowHosts(seed: number): Parameters {
   const faults = [...kept, ...drawSlowFaults(random, kept.length, cluster.faultsMs)];
   faults.push(...drawAddressFaults(random, faults.length, cluster.faultsMs));
   return { ...cluster, brokerSettings, faults: faults.sort((a, b) => a.atMs - b.atMs) };
+}
+
+/**
+ * A replacement loses a whole disk, so every topic has a second copy. Most of these runs keep only some of the usual
+ * faults, because a replacement must catch up before the return of the old process can do harm.
+ */
+function drawClusterWithProcedures(seed: number): Parameters {
+  const random = new SeededRandom(`procedures ${seed}`);
+  const cluster = drawCluster(seed, 'all');
+  const keptShare = pick([0.1, 0.3, 1], random);
+  const kept = cluster.faults.filter(() => random.chance(keptShare)).map((fault, id) => ({ ...fault, id }));
+  const faults = [...kept, ...drawProcedures(random, kept.length, cluster.faultsMs)];
+  return {
+    ...cluster,
+    topics: cluster.topics.map((topic) => (topic.minInSync < 2 ? { ...topic, replicas: 3, minInSync: 2 } : topic)),
+    hasAccess: false,
+    hasMachineAddresses: random.chance(0.6),
+    brokerSettings: {
+      ...cluster.brokerSettings,
+      'min.insync.replicas': 2,
+      ...(random.chance(0.5) && { 'log.dirs': dataDirectories.join(',') }),
+    },
+    faults: faults.sort((a, b) => a.atMs - b.atMs),
+  };
 }
 
 /** Installs the cluster on three hosts. Retention checks are frequent, so that they meet the wrong clocks. */

@@ -1,7 +1,7 @@
 import { type Admin, type Client, KafkaError } from '@naru/client';
 import type { SeededRandom } from '@naru/runtime/simulated';
-import { pick } from './parameters.ts';
-import { dataDirectories, type World } from './world.ts';
+import { dataDirectories, pick } from './parameters.ts';
+import type { World } from './world.ts';
 
 /**
  * Requests from an administrator who does not wait for the previous request to complete. Some fail or receive no

@@ -25,9 +25,12 @@ export class QuorumMembers {
     return this.#exclusively(id, () => this.#recycle(id, outMs));
   }
 
-  /** Adds a coordinator on a new machine and removes this one, with the operator's commands. Returns like `recycle`. */
-  replace(id: number): boolean {
-    return this.#exclusively(id, () => this.#replace(id));
+  /**
+   * Adds a coordinator on a new machine and removes this one, with the operator's commands. Returns like `recycle`.
+   * `beforeStop` runs between the removal and the end of the removed process.
+   */
+  replace(id: number, beforeStop?: () => Promise<void>): boolean {
+    return this.#exclusively(id, () => this.#replace(id, beforeStop));
   }
 
   #exclusively(id: number, change: () => Promise<void>): boolean {
@@ -75,7 +78,7 @@ export class QuorumMembers {
     await this.#until(id, 'promote', 'voter');
   }
 
-  async #replace(oldId: number): Promise<void> {
+  async #replace(oldId: number, beforeStop?: () => Promise<void>): Promise<void> {
     const world = this.#world;
     const id = Math.max(...world.coordinatorIds) + 1;
     const config = world.coordinatorConfig(id);
@@ -90,6 +93,7 @@ export class QuorumMembers {
       const { members, isChanging } = await client.leader();
       if (isChanging || members.some((member) => member.id === oldId)) await removeCoordinator(client, oldId);
     });
+    if (beforeStop !== undefined) await beforeStop();
     world.setDeployed(`c${oldId}`, false);
   }
 

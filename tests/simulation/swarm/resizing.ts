@@ -37,14 +37,18 @@ export class Resizing {
     this.#enqueue((admin) => this.#move(admin, { kind: 'rebalance' }, throttle));
   }
 
-  /** Drains, stops and unregisters the broker. The cluster keeps at least its initial size. */
-  removeBroker(id: number, throttle: number): void {
+  /**
+   * Drains, stops and unregisters the broker. The cluster keeps at least its initial size. `abandon` is called once
+   * instead of the stop, and returns whether it has taken the broker out of service.
+   */
+  removeBroker(id: number, throttle: number, abandon = (): boolean => false): void {
     const world = this.#world;
+    let attempts = 0;
     if (world.brokerIds.length === world.parameters.brokers) this.addBroker();
     this.#enqueue(async (admin) => {
       await this.#move(admin, { kind: 'drain', brokers: [id] }, throttle);
-      world.setDeployed(`b${id}`, false);
-      while (world.control.isRegistered(id)) await this.#pause();
+      if (attempts++ > 0 || !abandon()) world.setDeployed(`b${id}`, false);
+      while (world.control.isRegistered(id) && !world.brokerIds.includes(id)) await this.#pause();
       try {
         await admin.unregisterBroker(id);
         // This plan is refused if the stopped broker has a replica.

@@ -42,12 +42,14 @@ export class RunLog {
     for (const line of lines) this.#print?.(line);
   }
 
-  loggerOf(source: string): Logger {
+  /** With a machine as the source, each line has the name that the machine has at that time. */
+  loggerOf(source: string | { readonly name: string }): Logger {
     if (this.#print === undefined) return silentLogger;
     const at =
       (level: string) =>
       (fields: LogFields, message: string): void => {
-        this.write(source, `${level} ${message} ${JSON.stringify(fields, replacer)}`);
+        const name = typeof source === 'string' ? source : source.name;
+        this.write(name, `${level} ${message} ${JSON.stringify(fields, replacer)}`);
       };
     const logger: Logger = {
       debug: () => {},

@@ -1,3 +1,4 @@
+import type { Broker } from '@naru/broker';
 import type { Consumer } from '@naru/client';
 import type { Simulation } from '@naru/runtime/simulated';
 import { slowBrokers } from '../../../services/broker/src/metadata/slow-brokers.ts';
@@ -185,7 +186,7 @@ class Run {
         publisher.subscribe(({ brokers }) => {
           for (const id of slowBrokers(brokers).keys()) this.#setAside.add(id);
         }),
-      brokerEnded: (id, broker) => {
+      brokerEnded: (broker) => {
         try {
           // The messages that it sent in its last event count.
           this.#replicas.afterEvent(broker);
@@ -195,12 +196,8 @@ class Run {
             throw violation;
           });
         }
-        this.#replicas.brokerEnded(id);
-        this.#rights.brokerEnded(id);
-        this.#coordinators.brokerEnded(id);
+        this.#rights.brokerEnded(broker.id);
       },
-      coordinatorStarted: () => {},
-      coordinatorEnded: (id) => this.#coordinators.ended(id),
     });
     this.world.sim.afterEvent((host) => this.#afterEvent(host));
     if (runLog.isPrinted) this.#logStates();
@@ -470,14 +467,13 @@ class Run {
 
   #afterEvent(host: string | undefined): void {
     if (host === undefined) {
-      for (const id of this.world.brokers.keys()) this.#checkBroker(`b${id}`);
+      for (const broker of this.world.brokers.values()) this.#checkBroker(broker);
       for (const [id, coordinator] of this.world.coordinators) this.#coordinators.afterEvent(id, coordinator);
-    } else if (host.startsWith('b')) this.#checkBroker(host);
-    else if (host.startsWith('c')) {
-      const coordinator = this.world.coordinators.get(idOf(host));
-      if (coordinator !== undefined) this.#coordinators.afterEvent(idOf(host), coordinator);
     } else {
-      this.#failIfAnyFailed();
+      const installed = this.world.installedOn(host);
+      if (installed === undefined) this.#failIfAnyFailed();
+      else if (installed.broker) this.#checkBroker(installed.broker);
+      else if (installed.coordinator) this.#coordinators.afterEvent(idOf(installed.host), installed.coordinator);
     }
     this.#queue?.checker.afterEvent();
     this.#backup?.checker.afterEvent(host);
@@ -504,14 +500,9 @@ class Run {
     }
   }
 
-  #checkBroker(host: string): void {
-    const id = idOf(host);
-    const broker = this.world.brokers.get(id);
-    if (broker === undefined) return;
-    if (broker.self !== undefined) {
-      this.#membership.registered(id, broker.self.brokerEpoch, this.world.node(host).lives);
-    }
-    this.#coordinators.brokerSees(id);
+  #checkBroker(broker: Broker): void {
+    this.#membership.afterEvent(broker);
+    this.#coordinators.brokerSees(broker);
     this.#replicas.afterEvent(broker);
     if (this.#access !== undefined) this.#rights.afterEvent(broker);
   }

@@ -106,7 +106,20 @@ export type HostKind = (typeof hostKinds)[number];
 export const slowKinds = ['host-slow-disk', 'host-hung-disk', 'host-starved', 'host-lossy', 'host-delayed'] as const;
 export type SlowKind = (typeof slowKinds)[number];
 
-/** Nodes exchange their addresses in half of the same runs. */
+/** The procedures of the operator's manual that replace, copy, move or restore a node or a disk (`procedures/`). */
+export const procedureKinds = [
+  'replace-broker',
+  'copy-broker',
+  'restore-broker',
+  'abandon-broker',
+  'replace-disk',
+  'move-files',
+  'reinstall-coordinator',
+  'abandon-coordinator',
+] as const;
+export type ProcedureKind = (typeof procedureKinds)[number];
+
+/** Nodes exchange their addresses in half of the runs with slow hosts. */
 export const addressKind = 'exchange-addresses';
 
 /** In some runs, one of these faults is injected alone after the recovery and never ends (`lasting-fault.ts`). */
@@ -131,6 +144,7 @@ export type FaultKind =
   | BackupKind
   | HostKind
   | SlowKind
+  | ProcedureKind
   | typeof addressKind
   | AmbushKind;
 
@@ -307,6 +321,18 @@ export function drawSlowFaults(random: SeededRandom, firstId: number, faultsMs: 
     const durationMs = Math.min(1_000 + random.nextInt(7_000), faultsMs - atMs - 1);
     return { id: firstId + index, kind: kinds[random.nextInt(kinds.length)] as FaultKind, atMs, durationMs };
   });
+}
+
+/** The duration is the time for which the old process or disk stays away. */
+export function drawProcedures(random: SeededRandom, firstId: number, faultsMs: number): readonly Fault[] {
+  return ([...procedureKinds, 'replace-broker', 'copy-broker'] as const)
+    .filter(() => random.chance(0.5))
+    .map((kind, index) => ({
+      id: firstId + index,
+      kind,
+      atMs: random.nextInt(Math.floor(0.7 * faultsMs)),
+      durationMs: 1 + random.nextInt(8_000),
+    }));
 }
 
 /** The duration is the time for which the DNS is outdated or slow. */

@@ -10,7 +10,7 @@ import { HostSpaces, hostOfNode, type Layout, layouts, onHost, rackSetting } fro
 import { Ballots } from './ballots.ts';
 import { CrashPoints, type Death } from './crash-points.ts';
 import { Identities } from './identities.ts';
-import type { Parameters, TopicParameters } from './parameters.ts';
+import { dataDirectories, type Parameters, type TopicParameters } from './parameters.ts';
 import type { RunLog } from './run-log.ts';
 
 export const clientPort = 9092;
@@ -24,9 +24,6 @@ export const peerPort = 2888;
  */
 const restartAfterMs = 300;
 
-/** The data directories of a broker in a run with operations. Other runs use only the first. */
-export const dataDirectories = ['/data', '/data2'] as const;
-
 /** The topic with which `lasting-fault.ts` checks that writes resume. */
 export const probesTopic = 'probes';
 
@@ -39,18 +36,29 @@ const alwaysReplicated: ReadonlySet<string> = new Set([
   remindersTopic.name,
 ]);
 
-/** Is notified when processes start and exit. */
+/** Is notified when brokers start and exit. */
 export interface ProcessObserver {
   brokerStarted(broker: Broker): void;
   /** `broker` has the state in which it died, possibly in the middle of an event. */
-  brokerEnded(id: number, broker: Broker): void;
-  coordinatorStarted(id: number, coordinator: Coordinator): void;
-  coordinatorEnded(id: number): void;
+  brokerEnded(broker: Broker): void;
+}
+
+/** Undefined if the process was killed while it started. */
+type Process = Broker | Coordinator | undefined;
+
+/** What is installed on the machine of a node. */
+interface Installation {
+  /** The node, such as `b1`. The machine has this name unless it was replaced. */
+  readonly host: string;
+  /** The name that a broker advertises. */
+  readonly address: string;
+  broker?: Broker | undefined;
+  coordinator?: Coordinator | undefined;
 }
 
 /**
  * Coordinators `c1`… and brokers `b1`…, started through their composition roots, and the machines of clients: producers
- * `p1`…, consumers `k1`…, group members `g1`… and `admin`.
+ * `p1`…, consumers `k1`…, group members `g1`… and `admin`. The machines `x1`… were replaced, but may still run a node.
  */
 export class World {
   readonly sim: Simulation;
@@ -81,15 +89,19 @@ export class World {
   readonly #runLog: RunLog;
   readonly #observers: ProcessObserver[] = [];
   readonly #nodes = new Map<string, SimulatedNode>();
+  readonly #installations = new Map<SimulatedNode, Installation>();
+  readonly #machines = new WeakMap<Broker, SimulatedNode>();
+  /** The names of the replaced machines that the operator has not turned off yet. */
+  readonly #formerHosts = new Set<string>();
   readonly #brokers = new Map<number, Broker>();
   readonly #coordinators = new Map<number, Coordinator>();
   /** The reasons why nodes exited on their own, for error messages. */
   readonly endings: string[] = [];
   /** Coordinators whose disks have failed a sync. The missing entries may be noticed at any start. */
   readonly forgetful = new Set<string>();
-  /** Hosts that the supervisor must not restart, because the run decides when they start. */
-  readonly #heldDown = new Set<string>();
-  readonly #stopping = new Set<string>();
+  /** Machines on which the supervisor must not restart the node, because the run decides when it starts. */
+  readonly #heldDown = new Set<SimulatedNode>();
+  readonly #stopping = new Set<SimulatedNode>();
 
   constructor(parameters: Parameters, runLog: RunLog) {
     this.parameters = parameters;
@@ -167,6 +179,28 @@ export class World {
     return this.#coordinators;
   }
 
+  /** The running brokers of replaced machines. */
+  get formerBrokers(): readonly Broker[] {
+    return [...this.#formerHosts].flatMap((name) => this.installedOn(name)?.broker ?? []);
+  }
+
+  get formerHosts(): readonly string[] {
+    return [...this.#formerHosts];
+  }
+
+  installedOn(name: string): Readonly<Installation> | undefined {
+    return this.#installations.get(this.node(name));
+  }
+
+  machineOf(broker: Broker): SimulatedNode {
+    return this.#machines.get(broker) as SimulatedNode;
+  }
+
+  /** The current machine of a node, and all that it has had. */
+  machinesOf(host: string): readonly SimulatedNode[] {
+    return [...this.#installations].flatMap(([node, installation]) => (installation.host === host ? node : []));
+  }
+
   get serverHosts(): readonly string[] {
     return [...this.coordinatorIds.map((id) => `c${id}`), ...this.brokerIds.map((id) => `b${id}`)];
   }
@@ -184,7 +218,7 @@ export class World {
   }
 
   startAll(): void {
-    for (const host of this.serverHosts) this.#open(host);
+    for (const host of this.serverHosts) this.#open(this.node(host));
   }
 
   /** Creates a machine that is not part of the cluster yet. */
@@ -197,10 +231,44 @@ export class World {
 
   /** Ends the host's process. A deployed host then starts its node and is subject to faults, and others stay down. */
   setDeployed(host: string, isDeployed: boolean): void {
-    const key = host.startsWith('b') ? 'brokerIds' : 'coordinatorIds';
-    this[key] = [...this[key].filter((id) => id !== idOf(host)), ...(isDeployed ? [idOf(host)] : [])];
+    this.setListed(host, isDeployed);
     if (this.node(host).alive) this.kill(host);
     this.start(host);
+  }
+
+  /** Like `setDeployed`, but leaves the process as it is. */
+  setListed(host: string, isListed: boolean): void {
+    const key = host.startsWith('b') ? 'brokerIds' : 'coordinatorIds';
+    this[key] = [...this[key].filter((id) => id !== idOf(host)), ...(isListed ? [idOf(host)] : [])];
+  }
+
+  /**
+   * Gives the name of a node to a new machine with an empty disk, on which the node is not started yet. Returns the
+   * name that the former machine has from now on. Its process and its supervisor continue.
+   */
+  replaceMachine(host: string): string {
+    const former = `x${this.sim.nodes.length}`;
+    const node = this.addMachine(former);
+    node.disk.times = { ...node.disk.times, sync: this.syncDelayOf(host) };
+    this.#install(node, host);
+    this.kill(former);
+    this.#formerHosts.add(former);
+    this.exchangeMachines(former);
+    return former;
+  }
+
+  /** Gives a replaced machine the name of its node again. `former` is then the name of its replacement. */
+  exchangeMachines(former: string): void {
+    const { host } = this.installedOn(former) as Installation;
+    const [a, b] = [this.node(host), this.node(former)];
+    this.sim.exchangeNames(a, b);
+    this.#nodes.set(a.name, a).set(b.name, b);
+    this.#listProcess(b);
+  }
+
+  /** Turns off a replaced machine for good. */
+  retire(former: string): void {
+    if (this.#formerHosts.delete(former)) this.kill(former);
   }
 
   /** Kills the process, or cuts the power of its machine. */
@@ -208,19 +276,20 @@ export class World {
     const node = this.node(host);
     if (node.paused) node.resume();
     // The checkers read the segments, from which a power loss removes the records that only the journal has synced.
-    this.#ended(host);
+    this.#ended(node);
     if (how === 'crash') node.crash();
     else if (how === 'power-lost') node.losePower({ unsynced: 'lost' });
     else node.losePower({ silent: how === 'power-silent' });
-    this.#heldDown.add(host);
+    this.#heldDown.add(node);
   }
 
   /** Does nothing if it is running. */
   start(host: string): void {
-    this.#heldDown.delete(host);
-    if (this.node(host).alive || !this.serverHosts.includes(host)) return;
-    this.node(host).restart();
-    this.#open(host);
+    const node = this.node(host);
+    this.#heldDown.delete(node);
+    if (node.alive || !(this.serverHosts.includes(host) || this.#formerHosts.has(host))) return;
+    node.restart();
+    this.#open(node);
   }
 
   /** Shuts the node down gracefully, as after SIGTERM, and then terminates the process. */
@@ -228,62 +297,78 @@ export class World {
     const node = this.node(host);
     const { runtime } = node;
     const id = idOf(host);
-    if (node.alive) this.#stopping.add(host);
+    if (node.alive) this.#stopping.add(node);
     if (host.startsWith('b')) await this.#brokers.get(id)?.close({ controlled: true });
     else await this.#coordinators.get(id)?.close();
     if (node.runtime !== runtime || !node.alive) return;
-    this.kill(host);
+    this.kill(node.name);
   }
 
   /** Whether a graceful shutdown has begun and its process is still running. */
   isStopping(host: string): boolean {
-    return this.#stopping.has(host);
+    return this.#stopping.has(this.node(host));
   }
 
-  #ended(host: string): void {
-    this.#stopping.delete(host);
-    const id = idOf(host);
-    if (host.startsWith('c')) {
-      if (this.#coordinators.delete(id)) for (const observer of this.#observers) observer.coordinatorEnded(id);
-      return;
-    }
-    const broker = this.#brokers.get(id);
-    if (broker === undefined) return;
-    this.#brokers.delete(id);
-    for (const observer of this.#observers) observer.brokerEnded(id, broker);
+  #ended(node: SimulatedNode): void {
+    this.#stopping.delete(node);
+    const installation = this.#installations.get(node);
+    if (installation === undefined) return;
+    const { broker } = installation;
+    Object.assign(installation, { broker: undefined, coordinator: undefined });
+    this.#listProcess(node);
+    if (broker !== undefined) for (const observer of this.#observers) observer.brokerEnded(broker);
   }
 
-  #runtimeOf(node: string): Runtime {
-    const { runtime } = this.node(node);
-    return this.#layout === undefined ? runtime : onHost(this.#layout, node, runtime);
+  /** `brokers` and `coordinators` have the processes of the machines that have the names of their nodes. */
+  #listProcess(node: SimulatedNode): void {
+    const { host, broker, coordinator } = this.#installations.get(node) as Installation;
+    if (node.name !== host) return;
+    if (broker !== undefined) this.#brokers.set(idOf(host), broker);
+    else if (coordinator !== undefined) this.#coordinators.set(idOf(host), coordinator);
+    else (host.startsWith('b') ? this.#brokers : this.#coordinators).delete(idOf(host));
   }
 
-  #open(host: string): void {
-    const node = this.node(host);
+  #install(node: SimulatedNode, host: string): Installation {
+    const address = this.parameters.hasMachineAddresses ? `machine-${this.#installations.size + 1}` : host;
+    if (address !== host) this.sim.network.addAddress(node.name, address);
+    const installation = { host, address };
+    this.#installations.set(node, installation);
+    return installation;
+  }
+
+  #runtimeOf(node: SimulatedNode, host: string): Runtime {
+    const { runtime } = node;
+    return this.crashPoints.guard(host, this.#layout === undefined ? runtime : onHost(this.#layout, host, runtime));
+  }
+
+  #open(node: SimulatedNode): void {
+    const installation = this.#installations.get(node) ?? this.#install(node, node.name);
+    const { host } = installation;
     if (this.spaces !== undefined) node.disk.share(this.spaces.of(host));
     const { runtime } = node;
     const isCurrent = (): boolean => node.alive && node.runtime === runtime;
     const failed = (error: unknown): void => {
       if (!isCurrent()) return;
       const text = error instanceof Error ? error.message : String(error);
-      this.endings.push(`${host}: ${text}`);
-      this.#runLog.write(host, `ended by itself: ${text}`);
+      this.endings.push(`${node.name}: ${text}`);
+      this.#runLog.write(node.name, `ended by itself: ${text}`);
       node.crash();
-      this.#ended(host);
+      this.#ended(node);
       this.sim.at(restartAfterMs, () => {
-        if (!this.#heldDown.has(host)) this.start(host);
+        if (!this.#heldDown.has(node)) this.start(node.name);
       });
     };
-    const opened = host.startsWith('b') ? this.#openBroker(host, isCurrent) : this.#openCoordinator(host, isCurrent);
-    opened.then((part) => part?.onFailure(failed), failed);
+    const open = host.startsWith('b') ? this.#openBroker : this.#openCoordinator;
+    open.call(this, node, installation, isCurrent).then((part) => part?.onFailure(failed), failed);
   }
 
-  async #openBroker(host: string, isCurrent: () => boolean): Promise<Broker | undefined> {
+  async #openBroker(node: SimulatedNode, installation: Installation, isCurrent: () => boolean): Promise<Process> {
+    const { host, address } = installation;
     const id = idOf(host);
     const config = parseBrokerConfig({
       'broker.id': id,
       'log.dirs': '/data',
-      listeners: `PLAINTEXT://${host}:${clientPort},INTERNAL://${host}:${internalPort}`,
+      listeners: `PLAINTEXT://${address}:${clientPort},INTERNAL://${address}:${internalPort}`,
       'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT',
       'inter.broker.listener.name': 'INTERNAL',
       'coordinator.connect': this.coordinatorIds.map((n) => `c${n}:${coordinatorPort}`),
@@ -296,14 +381,16 @@ export class World {
       ...this.parameters.brokerSettings,
       ...this.identities?.settingsOf(host),
     });
-    const guarded = this.crashPoints.guard(host, this.#runtimeOf(host));
+    const guarded = this.#runtimeOf(node, host);
     const { descriptorsMax } = this.parameters;
     const disk = descriptorsMax === undefined ? guarded.disk : withDescriptorBudget(guarded, descriptorsMax).disk;
     const runtime = this.wrappers.reduce<Runtime>((inner, wrap) => wrap(id, inner), { ...guarded, disk });
-    const load = this.loadOf?.(this.node(host));
-    const broker = await createBroker(runtime, config, { logger: this.#runLog.loggerOf(host), ...(load && { load }) });
+    const load = this.loadOf?.(node);
+    const broker = await createBroker(runtime, config, { logger: this.#runLog.loggerOf(node), ...(load && { load }) });
     if (!isCurrent()) return undefined;
-    this.#brokers.set(id, broker);
+    installation.broker = broker;
+    this.#machines.set(broker, node);
+    this.#listProcess(node);
     for (const observer of this.#observers) observer.brokerStarted(broker);
     return broker;
   }
@@ -320,15 +407,15 @@ export class World {
     });
   }
 
-  async #openCoordinator(host: string, isCurrent: () => boolean): Promise<Coordinator | undefined> {
-    const id = idOf(host);
+  async #openCoordinator(node: SimulatedNode, installation: Installation, isCurrent: () => boolean): Promise<Process> {
+    const id = idOf(installation.host);
     const config = this.coordinatorConfig(id);
-    const guarded = this.crashPoints.guard(host, this.#runtimeOf(host));
+    const guarded = this.#runtimeOf(node, installation.host);
     const runtime = this.parameters.weather === 'duels' ? this.ballots.guard(id, guarded) : guarded;
-    const coordinator = await createCoordinator(runtime, config, { logger: this.#runLog.loggerOf(host) });
+    const coordinator = await createCoordinator(runtime, config, { logger: this.#runLog.loggerOf(node) });
     if (!isCurrent()) return undefined;
-    this.#coordinators.set(id, coordinator);
-    for (const observer of this.#observers) observer.coordinatorStarted(id, coordinator);
+    installation.coordinator = coordinator;
+    this.#listProcess(node);
     return coordinator;
   }
 }

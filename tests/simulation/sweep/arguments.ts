@@ -8,7 +8,8 @@ npm run sim -- --seed 7 [--trace | --minimise] [--mutant NAME]             play 
    --from 1|code      first seed, default 1; code: derived from the code, so that each change of
                       the code plays other seeds, and a failure can be repeated
                       Seeds above 2000000000 have a share group, above 3000000000 a backup, above 4000000000 scheduled
-                      records, and above 5000000000 slow hosts. A sweep of lower seeds adds some of each
+                      records, above 5000000000 slow hosts, and above 6000000000 the operator's procedures. A sweep
+                      of lower seeds adds some of each
    --kept             the same as --seeds 8. Past faults are kept as tests with mutants, not as seeds
    --minutes 10       start no new seed after this time
    --workers 2        number of processes, default 2

@@ -2,7 +2,12 @@ import { backupCounts } from '../backup/backup.ts';
 import { backupSeedsBase } from '../backup/parameters.ts';
 import { shareCounts } from '../checkers/shares.ts';
 import { queueSeedsBase } from '../queues/parameters.ts';
-import { type RunsWithTransactions, reminderSeedsBase, slowSeedsBase } from '../swarm/parameters.ts';
+import {
+  procedureSeedsBase,
+  type RunsWithTransactions,
+  reminderSeedsBase,
+  slowSeedsBase,
+} from '../swarm/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
 import {
   addressKind,
@@ -12,6 +17,7 @@ import {
   hostKinds,
   lastingKinds,
   operationKinds,
+  procedureKinds,
   queueKinds,
   reminderKinds,
   slowKinds,
@@ -74,8 +80,9 @@ export function vacuityOf(
   if (vacuous.length > tolerated)
     return `${vacuous.length} of ${seeds.length} runs proved nothing: ${vacuous.join(' ')}`;
   const above = (base: number): number => seeds.filter((seed) => seed > base).length;
-  const slowRuns = above(slowSeedsBase);
-  const reminderRuns = above(reminderSeedsBase) - slowRuns;
+  const procedureRuns = above(procedureSeedsBase);
+  const slowRuns = above(slowSeedsBase) - procedureRuns;
+  const reminderRuns = above(reminderSeedsBase) - above(slowSeedsBase);
   const backupRuns = above(backupSeedsBase) - above(reminderSeedsBase);
   const queueRuns = above(queueSeedsBase) - above(backupSeedsBase);
   const otherRuns = seeds.length - above(queueSeedsBase);
@@ -86,6 +93,7 @@ export function vacuityOf(
     ...(backupRuns < sweepMin ? [] : [...backupCounts, ...backupKinds]),
     ...(reminderRuns < sweepMin ? [] : reminderKinds),
     ...(slowRuns < sweepMin ? [] : [...slowKinds, addressKind, 'setAside']),
+    ...(procedureRuns < 2 * sweepMin ? [] : procedureKinds),
     ...(otherRuns < sweepMin ? [] : mustHappen),
     ...(otherRuns < allFaultsMin ? [] : [...mustHappenToo, ...allFaults]),
     ...(otherRuns < allFaultsMin || runs === 'some' ? [] : hostKinds),

@@ -29,10 +29,10 @@ export class Link {
   loss = 0;
   bottleneck: Bottleneck | undefined;
 
-  constructor(loop: EventLoop, random: SeededRandom, delay: Delay, receiver: string) {
+  constructor(loop: EventLoop, random: SeededRandom, delay: Delay, receiver: EventOwner) {
     this.#loop = loop;
     this.#random = random;
-    this.#receiver = { host: receiver, alive: true, paused: false, hold: () => {} };
+    this.#receiver = receiver;
     this.delay = delay;
   }
 

@@ -300,3 +300,18 @@ test('a starved process runs only in its share of a period, and not at all while
   end();
   expect([await receivedAfter(100), await receivedAfter(10)]).toEqual([3, 1]);
 });
+
+test('a machine that gives up its name keeps its connections, its faults and its own address', async () => {
+  const { simulation, a, b, connection, eventsOfB } = await connectPair();
+  const connect = (host: string) => simulation.complete(a.runtime.network.connect({ host, port: 1 }));
+  simulation.network.addAddress('b', 'first-machine');
+  simulation.network.cut('a', 'b');
+  simulation.exchangeNames(b, simulation.addNode('spare'));
+  await expect(connect('b')).rejects.toMatchObject({ code: 'refused' });
+  connection.write(text('x'));
+  await simulation.runFor(100);
+  expect([b.name, eventsOfB]).toEqual(['spare', []]);
+  simulation.network.heal('a', 'spare');
+  await connect('first-machine');
+  expect(eventsOfB).toEqual(['x']);
+});

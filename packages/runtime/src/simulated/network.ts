@@ -21,6 +21,7 @@ import { shakeHands } from './certificates.ts';
 import { type EndOptions, SimulatedConnection } from './connection.ts';
 import { SimulatedDns } from './dns.ts';
 import type { EventLoop } from './event-loop.ts';
+import type { EventOwner } from './event-queue.ts';
 import { type Bottleneck, Link } from './link.ts';
 import { Pipe } from './pipe.ts';
 import type { SimulatedProcess } from './process.ts';
@@ -41,7 +42,10 @@ interface ListeningPort extends NetworkListenOptions {
 
 /** The network state of a machine. */
 interface Host {
-  readonly name: string;
+  /** As the owner of the events in which packets arrive, with the machine's current name. */
+  readonly receiver: EventOwner & { host: string };
+  /** By receiver. */
+  readonly links: Map<Host, Link>;
   readonly ports: Map<number, ListeningPort>;
   nextPort: number;
   /** Without power, the machine does not respond. With power but without a listener, it refuses connections. */
@@ -64,14 +68,17 @@ export class SimulatedNetwork {
   readonly #hosts = new Map<string, Host>();
   /** The hosts that have taken the address of another host, by that address. */
   readonly #owners = new Map<string, string>();
-  readonly #links = new Map<string, Link>();
+  /** The addresses that stay with a machine when its name changes. */
+  readonly #fixedAddresses = new Map<string, Host>();
+  /** In the order of their creation. */
+  readonly #links: Link[] = [];
   readonly #connections = new Set<SimulatedConnection>();
 
   constructor(loop: EventLoop, random: SeededRandom, delay: Delay) {
     this.#loop = loop;
     this.#random = random;
     this.#delay = delay;
-    this.dns = new SimulatedDns(random, (name) => this.#hosts.has(name));
+    this.dns = new SimulatedDns(random, (name) => this.#hosts.has(name) || this.#fixedAddresses.has(name));
   }
 
   /** Partitions two hosts: data is delayed until `heal`, and neither side is notified. */
@@ -89,7 +96,7 @@ export class SimulatedNetwork {
   }
 
   healAll(): void {
-    for (const link of this.#links.values()) link.heal();
+    for (const link of this.#links) link.heal();
   }
 
   /** Delays everything that is sent between two hosts during the next `durationMs`. */
@@ -143,9 +150,31 @@ export class SimulatedNetwork {
     for (const [address, host] of this.#owners) this.dns.aliases.set(host, address);
   }
 
+  /** Gives a machine a second address, which it keeps when it exchanges its name. */
+  addAddress(host: string, address: string): void {
+    this.#fixedAddresses.set(address, this.#host(host));
+  }
+
   /** @internal */
   addHost(name: string): void {
-    this.#hosts.set(name, { name, ports: new Map(), nextPort: ephemeralPortMin, powered: true, orphans: [] });
+    const receiver = { host: name, alive: true, paused: false, hold: () => {} };
+    const links = new Map();
+    this.#hosts.set(name, {
+      receiver,
+      links,
+      ports: new Map(),
+      nextPort: ephemeralPortMin,
+      powered: true,
+      orphans: [],
+    });
+  }
+
+  /** @internal */
+  exchangeNames(a: string, b: string): void {
+    const [first, second] = [this.#host(a), this.#host(b)];
+    first.receiver.host = b;
+    second.receiver.host = a;
+    this.#hosts.set(a, second).set(b, first);
   }
 
   /** @internal The network as one process sees it. */
@@ -167,7 +196,8 @@ export class SimulatedNetwork {
           ...time,
           timeoutMs,
           dial: async ([first = ''], leftMs) => {
-            const connection = await this.#connect(process, address, options, this.#owners.get(first) ?? first, leftMs);
+            const host = this.#fixedAddresses.get(first)?.receiver.host ?? this.#owners.get(first) ?? first;
+            const connection = await this.#connect(process, address, options, host, leftMs);
             const isOpen = (): boolean => this.#connections.has(connection);
             return { connection, address: first, isOpen, close: () => connection.destroy() };
           },
@@ -263,8 +293,8 @@ export class SimulatedNetwork {
    * is paused.
    */
   #handshake(process: SimulatedProcess, target: Host, address: Address, answer: Answer): void {
-    const there = this.#link(process.host, target.name);
-    const back = this.#link(target.name, process.host);
+    const there = this.#link(process.host, target.receiver.host);
+    const back = this.#link(target.receiver.host, process.host);
     const localPort = this.#freePort(this.#host(process.host));
     there.transmitHandshake(() => {
       if (!target.powered) return;
@@ -275,7 +305,7 @@ export class SimulatedNetwork {
       }
       if (!process.alive) return;
       const [outgoing, incoming] = [new Pipe(there), new Pipe(back)];
-      const server = { host: target.name, port: address.port };
+      const server = { host: target.receiver.host, port: address.port };
       const client = { host: process.host, port: localPort };
       const isPlain = answer.tls === undefined && listening.allowsPlaintext === true;
       const result = shakeHands(address.host, answer.tls?.(), isPlain ? undefined : listening.tls?.());
@@ -327,11 +357,12 @@ export class SimulatedNetwork {
   }
 
   #link(from: string, to: string): Link {
-    const key = `${from}→${to}`;
-    let link = this.#links.get(key);
+    const [{ links }, target] = [this.#host(from), this.#host(to)];
+    let link = links.get(target);
     if (link === undefined) {
-      link = new Link(this.#loop, this.#random, from === to ? loopbackDelay : this.#delay, to);
-      this.#links.set(key, link);
+      link = new Link(this.#loop, this.#random, from === to ? loopbackDelay : this.#delay, target.receiver);
+      links.set(target, link);
+      this.#links.push(link);
     }
     return link;
   }

@@ -30,13 +30,13 @@ interface Surroundings {
  * A machine with one process. The machine, its disk and the error of its clock persist across restarts of the process.
  */
 export class SimulatedNode {
-  readonly name: string;
   readonly disk: SimulatedDisk;
   readonly descriptors: DescriptorFaults = { openFilesMax: Number.POSITIVE_INFINITY, losesWritesOfClosedFiles: false };
   readonly workers: WorkerFaults = { delay: { minMs: 0.05, meanMs: 1 }, deaths: 0 };
   readonly #loop: EventLoop;
   readonly #surroundings: Surroundings;
   readonly #random: SeededRandom;
+  #name: string;
   #process: SimulatedProcess;
   #runtime: Runtime;
   #lives = 0;
@@ -46,12 +46,22 @@ export class SimulatedNode {
 
   /** @internal Created by `Simulation.addNode`. */
   constructor(name: string, loop: EventLoop, surroundings: Surroundings, disk: SimulatedDisk, random: SeededRandom) {
-    this.name = name;
+    this.#name = name;
     this.disk = disk;
     this.#loop = loop;
     this.#surroundings = surroundings;
     this.#random = random;
     [this.#process, this.#runtime] = this.#start();
+  }
+
+  get name(): string {
+    return this.#name;
+  }
+
+  /** @internal See `Simulation.exchangeNames`. */
+  rename(name: string): void {
+    this.#name = name;
+    this.#process.host = name;
   }
 
   /** The runtime of the current process; a restart creates a new one. */

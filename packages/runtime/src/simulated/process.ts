@@ -12,8 +12,8 @@ type PauseReason = 'stopped' | 'starved';
  * have no effect, and its promises never settle.
  */
 export class SimulatedProcess implements EventOwner {
-  /** The machine on which the process runs. */
-  readonly host: string;
+  /** The current name of the machine on which the process runs. */
+  host: string;
   readonly #loop: EventLoop;
   #alive = true;
   /** The process runs only while there is no reason for a pause. */

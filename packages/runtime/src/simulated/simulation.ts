@@ -66,6 +66,18 @@ export class Simulation {
     return node;
   }
 
+  /**
+   * Gives each of two machines the name of the other, as when a machine is replaced under its name. New connections to
+   * a name reach the other machine. Each machine keeps its process, disk, open connections and faults.
+   */
+  exchangeNames(a: SimulatedNode, b: SimulatedNode): void {
+    const [nameOfA, nameOfB] = [a.name, b.name];
+    this.network.exchangeNames(nameOfA, nameOfB);
+    a.rename(nameOfB);
+    b.rename(nameOfA);
+    this.#nodes.set(a.name, a).set(b.name, b);
+  }
+
   /** The object store that nodes reach at `url`, which is empty at first. */
   bucket(url: string): SimulatedBucket {
     const location = parseStoreUrl(url);
