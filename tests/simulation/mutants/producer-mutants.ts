@@ -47,11 +47,27 @@ export const producerMutants: readonly Mutant[] = [
   },
   {
     name: 'let-a-callback-end-its-batch',
-    file: `${producer}send-callback.ts`,
+    file: 'services/client/src/callbacks.ts',
     line: 'onError(thrown, error);',
     wrong: 'throw thrown;',
     guard: 'row 120',
     test,
+  },
+  {
+    name: 'swallow-a-wrapped-error',
+    file: 'services/client/src/callbacks.ts',
+    line: 'if (received !== null && received !== undefined) {',
+    wrong: 'if (received !== null && err === received) {',
+    guard: 'row 120',
+    test: 'services/client/src/callbacks.test.ts',
+  },
+  {
+    name: 'send-a-rejected-write',
+    file: `${producer}held-sends.ts`,
+    line: 'while (this.#sends.first?.signal.aborted) this.#sends.shift();',
+    wrong: '',
+    guard: 'row 120',
+    test: `${producer}record-stream.test.ts`,
   },
   {
     name: 'ignore-the-entries-of-a-map',

@@ -48,7 +48,10 @@ export interface ConsumerCloseOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** Called when a commit completes. `error` is undefined if the offsets were committed. */
+/**
+ * Called when a commit completes. `error` is undefined if the offsets were committed. Whatever the callback throws or
+ * rejects with after an error becomes an uncaught exception. After a success, it is logged.
+ */
 export type CommitCallback = (error: KafkaError | undefined, offsets: readonly OffsetToCommit[]) => void;
 
 /** The parts of a consumer that are not settings. */

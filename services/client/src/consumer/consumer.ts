@@ -1,4 +1,5 @@
 import { within } from '@naru/runtime';
+import { type Notifier, notifier } from '../callbacks.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { PartitionInfo } from '../cluster/metadata.ts';
 import type { ConsumerConfig } from '../config.ts';
@@ -60,12 +61,14 @@ export class Consumer<K = Buffer, V = Buffer> {
   readonly #lifecycle: ConsumerLifecycle;
   readonly #delivery: RecordDelivery<K, V>;
   readonly #positions: ConsumerPositions<K, V>;
+  readonly #notify: Notifier<KafkaError | undefined, readonly OffsetToCommit[]>;
 
   /** @internal Created by `Client.consumer`. */
   constructor(cluster: Cluster, config: ConsumerConfig, parts: ConsumerParts<K, V>) {
     this.#cluster = cluster;
     this.#config = config;
     this.#parts = parts;
+    this.#notify = notifier(cluster.logger, () => cluster.nowMs(), 'the callback of commitAsync failed');
     const group = (): ConsumerGroup | undefined => this.#group;
     const fetcher = new Fetcher<K, V>(cluster, config, {
       deserializers: parts.deserializers,
@@ -262,12 +265,10 @@ export class Consumer<K = Buffer, V = Buffer> {
     const done = this.#needGroup('commitAsync').commit(offsets, this.#apiDeadline());
     const { logger } = this.#cluster;
     const report = callback ?? ((err?: KafkaError): void => err && logger.warn({ err }, 'commit failed'));
-    done
-      .then(
-        () => report(undefined, offsets),
-        (error: KafkaError) => report(error, offsets),
-      )
-      .catch((err: unknown) => logger.error({ err }, 'the callback of commitAsync failed'));
+    done.then(
+      () => this.#notify(report, undefined, offsets),
+      (error: KafkaError) => this.#notify(report, error, offsets),
+    );
   }
 
   /** Returns the group's committed offsets of these partitions, in their order. */

@@ -108,7 +108,7 @@ test('the records of a poll that has failed at its end are returned by the next 
     expect((await consumer.poll(5_000)).length).toBe(20);
   }));
 
-test('a commit takes its offsets at the call, and an error of its callback is logged', () =>
+test('a commit takes its offsets at the call, and an error of its callback after a success is logged', () =>
   play(async (scene) => {
     const consumer = scene.consumer();
     await consumer.poll(5_000);

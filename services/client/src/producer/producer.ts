@@ -1,10 +1,11 @@
 import { abortable } from '../abortable.ts';
 import { captureContext } from '../async-context.ts';
+import { notifier } from '../callbacks.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { PartitionInfo } from '../cluster/metadata.ts';
 import { compressionLevel, type ProducerConfig } from '../config.ts';
 import type { OffsetToCommit } from '../consumer/groups/committed-offset.ts';
-import { IllegalStateError } from '../errors.ts';
+import { IllegalStateError, type KafkaError } from '../errors.ts';
 import type { ScheduleCallOptions, ScheduleOptions, ScheduleResult } from '../schedules/schedule-options.ts';
 import type { Serializer } from '../serialization/serde.ts';
 import { checkOptions, checkPartitions, checkTopic, mustBe } from '../usage.ts';
@@ -16,7 +17,7 @@ import { RecordAdmission } from './record-admission.ts';
 import { RecordScheduler } from './record-scheduler.ts';
 import { recordStream } from './record-stream.ts';
 import type { SenderCounters } from './response-handler.ts';
-import { notifier, type SendCallback } from './send-callback.ts';
+import type { Notify, SendCallback } from './send-callback.ts';
 import { type ListSender, sendMany } from './send-many.ts';
 import { SendQueues } from './send-queues.ts';
 import { Sender } from './sender.ts';
@@ -67,7 +68,8 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
     this.#cluster = cluster;
     this.#config = config;
     const nowMs = (): number => cluster.nowMs();
-    const notify = notifier(cluster.logger, nowMs);
+    const message = 'the callback of a send failed, which does not affect its record';
+    const notify: Notify = notifier<KafkaError | null, RecordMetadata | undefined>(cluster.logger, nowMs, message);
     // With acks=0, no response would report that a batch is too large for its topic.
     const mayGrow = !parts.hasBatchSize && config.acks !== '0';
     const grownBytesMax = mayGrow ? Math.min(grownBatchBytesMax, config['max.request.size']) : 0;
@@ -177,10 +179,17 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
 
   /**
    * Returns a writable stream of records, with back-pressure based on `buffer.memory`. The first failed record puts the
-   * stream into the errored state. Closing the stream flushes the producer.
+   * stream into the errored state. Closing the stream flushes the producer. A write that rejects, as those in the queue
+   * of an aborted stream do, is not sent.
    */
   stream(): WritableStream<ProducerRecord<K, V>> {
-    return recordStream(this.#listSender(), () => this.flush());
+    return recordStream({
+      ...this.#listSender(),
+      held: this.#queues.held,
+      hold: (record, callback, signal) => this.#admission.hold(record, callback, signal),
+      isBlocked: (topic) => this.#queues.isBlocked(topic) || this.#transactions?.pauses.current !== undefined,
+      flush: () => this.flush(),
+    });
   }
 
   /** Resolves when no send is waiting for buffer memory, or for metadata of `topic` (default: of any topic). */

@@ -2,9 +2,16 @@ import { batchHeaderBytes, type HeaderEntry, recordBytesMax } from '@naru/record
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ProducerConfig } from '../config.ts';
 import { channels, type SendMessage } from '../diagnostics/channels.ts';
-import { IllegalStateError, RecordTooLargeError, SerializationError, TimeoutError } from '../errors.ts';
+import {
+  IllegalStateError,
+  type KafkaError,
+  RecordTooLargeError,
+  SerializationError,
+  TimeoutError,
+} from '../errors.ts';
 import type { Serializer } from '../serialization/serde.ts';
 import type { OutgoingRecord } from './accumulator.ts';
+import type { HeldSend } from './held-sends.ts';
 import { IgnoredOptions } from './ignored-options.ts';
 import type { PartitionFunction } from './partitioner.ts';
 import type { SendOptions } from './producer-options.ts';
@@ -128,12 +135,25 @@ export class RecordAdmission<K, V> {
       if (this.#hasPartitioner) this.#uncopied = outgoing;
       return this.#queues.add(outgoing, list);
     } catch (error) {
-      const failure = asSendError(error, record?.topic);
-      queueMicrotask(() => this.#notify(settle, failure));
-      return undefined;
+      return this.#refuse(settle, asSendError(error, record?.topic));
     } finally {
       this.#uncopied = outer;
     }
+  }
+
+  /** Takes a record that the signal can withdraw until it is released. Errors are passed to the callback. */
+  hold(record: ProducerRecord<K, V>, callback: SendCallback, signal: AbortSignal): HeldSend | undefined {
+    let settle = callback;
+    try {
+      if (this.#transactions !== undefined) settle = this.#transactions.admit(undefined, callback);
+      return this.#queues.hold(this.#outgoing(record, settle), signal);
+    } catch (error) {
+      return this.#refuse(settle, asSendError(error, record?.topic));
+    }
+  }
+
+  #refuse(callback: SendCallback, error: KafkaError): undefined {
+    queueMicrotask(() => this.#notify(callback, error));
   }
 
   /** Returns a copy of a record that is to be scheduled, or throws. */

@@ -4,6 +4,7 @@ import { BufferExhaustedError, KafkaError, SerializationError, UnknownTopicOrPar
 import { errorFromRpc } from '../errors-from-wire.ts';
 import { partitionKey } from '../topic-partition.ts';
 import type { Accumulator, OutgoingRecord } from './accumulator.ts';
+import { type HeldSend, HeldSends } from './held-sends.ts';
 import type { Notify } from './send-callback.ts';
 import type { Sender } from './sender.ts';
 import type { TopicRoute, TopicRouter } from './topic-router.ts';
@@ -27,6 +28,7 @@ export interface SendQueuesParts {
  * metadata or buffer memory is unavailable.
  */
 export class SendQueues {
+  readonly held: HeldSends = new HeldSends((send) => this.#addReleased(send));
   readonly #cluster: Cluster;
   readonly #maxBlockMs: number;
   readonly #accumulator: Accumulator;
@@ -58,6 +60,7 @@ export class SendQueues {
 
   /** Copies the record into a batch, or into a queue, in which case it returns the entry. */
   add(record: OutgoingRecord, list: SendCall | undefined): WaitingSend | undefined {
+    if (this.held.size > 0) this.held.release();
     const { topic, partition } = record;
     const route = this.#router.find(topic, partition);
     const isNext = this.#queues.size === 0 || (this.#starved.size === 0 && this.#earlierSends(record) === undefined);
@@ -72,6 +75,19 @@ export class SendQueues {
     return send;
   }
 
+  /** Copies the record of a stream, which keeps its place among the calls. */
+  hold(record: OutgoingRecord, signal: AbortSignal): HeldSend {
+    return this.held.hold(this.#packer.pack(record, { atMs: this.#cluster.nowMs(), isList: true }), signal);
+  }
+
+  #addReleased(send: WaitingSend): void {
+    try {
+      this.add(unpack(send), send.call);
+    } catch (error) {
+      this.#notify(send.callback, asSendError(error, send.topic));
+    }
+  }
+
   /** Whether a send is waiting for buffer memory, or for the metadata of `topic` (default: of any topic). */
   isBlocked(topic?: string): boolean {
     if (this.#starved.size > 0) return true;
@@ -83,6 +99,9 @@ export class SendQueues {
     this.#accumulator.flushes++;
     this.#sender.wake();
     try {
+      this.held.release();
+      // The partitioner has called during a release, which ends before the next microtask.
+      if (this.held.size > 0) await Promise.resolve().then(() => this.held.release());
       const left = async (all: readonly WaitingSends[]): Promise<void> => {
         for (const [sends, entered] of all.map((one) => [one, one.enteredCount] as const)) {
           while (sends.leftCount < entered) await this.nextProgress();
@@ -149,6 +168,7 @@ export class SendQueues {
   }
 
   failWaiting(error: KafkaError): void {
+    for (let send = this.held.take(); send !== undefined; send = this.held.take()) this.#notify(send.callback, error);
     for (const sends of [...this.#queues.values()]) this.#fail(sends, error);
     this.#advance();
   }
@@ -251,6 +271,7 @@ export class SendQueues {
       if (!send.isWaiting) return true;
       if (!this.#accumulator.append(queue, record)) return false;
       if (send.call.isList) sends.advancedMs = this.#cluster.nowMs();
+      if (this.held.size > 0) this.held.advancedMs = this.#cluster.nowMs();
       if (send.isWaiting) sends.take();
     } catch (error) {
       if (send.isWaiting) this.#notify(sends.take()?.callback, asSendError(error, send.topic));

@@ -1,15 +1,15 @@
 // Row 120: what the application does after or during a send affects neither the record's content nor its place.
 import { batchesOf, decodeRecords } from '@naru/record';
 import { SeededRandom } from '@naru/runtime/simulated';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { ProducerOptions } from '../client.ts';
 import { ConfigError } from '../errors.ts';
 import { silentLogger } from '../logger.ts';
 import { clientHost, ScriptedCluster } from '../testing/scripted-cluster.ts';
 import { ScriptedTransactions } from '../testing/scripted-transactions.ts';
+import { onUncaught } from '../testing/uncaught-errors.ts';
 import type { Producer } from './producer.ts';
 import type { ProducerRecord } from './producer-record.ts';
-import { notifier } from './send-callback.ts';
 
 type Options = ProducerOptions<Uint8Array | string, Uint8Array | string>;
 const states = ['unknown topic', 'known topic', 'full buffer'] as const;
@@ -95,6 +95,8 @@ describe.each(states)('%s', (state) => {
       value: { serialize: (value) => (`${value}`.endsWith('2') ? (fault() as Buffer) : Buffer.from(value)) },
     });
     const results: boolean[] = [];
+    let uncaught = 0;
+    using _listener = onUncaught(() => uncaught++);
     for (const [i, record] of records(300).entries()) {
       producer.send(record, (error) => {
         results[i] = error === null;
@@ -105,6 +107,7 @@ describe.each(states)('%s', (state) => {
     expect(results).toEqual(numbers(300).map((value) => !/[12]$/.test(value)));
     expect(log.values).toEqual(numbers(300).filter((_, i) => results[i]));
     expect(lines).toEqual([expect.stringContaining('the callback of a send failed')]);
+    expect(uncaught).toBe(60);
   });
 
   test('a partitioner may send', async () => {
@@ -209,15 +212,6 @@ test.each(['before', 'after'])('a signal that aborts %s a send fails its transac
   stop.abort('stop');
   await expect(sent).rejects.toBe('stop');
   await expect(cluster.run(producer.commitTransaction())).rejects.toThrow('cancelled by its signal');
-});
-
-test('a callback that throws the error of its send causes an uncaught exception', () => {
-  const error = new ConfigError('not sent');
-  using later = vi.spyOn(globalThis, 'queueMicrotask').mockImplementationOnce(() => {});
-  notifier(silentLogger, () => 0)((received) => {
-    throw received;
-  }, error);
-  expect(later.mock.lastCall?.[0]).toThrow(error);
 });
 
 test('headers can be a Map or Headers', async () => {
