@@ -3,10 +3,10 @@ import { kinds, loadSdk, runProgram } from '../simulation/applications/run.ts';
 import { checkOutRelease, isInHistory } from './release-code.ts';
 import { releases } from './releases.ts';
 
-const release = releases['0.7.0'];
+/** The pattern identifies the fault in the transcript of a program. */
+type Fault = readonly [fault: string, firstSeed: number, RegExp];
 
-/** Each pattern identifies its fault in the transcript of a program. */
-const faults: readonly [fault: string, firstSeed: number, RegExp][] = [
+const faultsOf070: readonly Fault[] = [
   [
     'run commits records with 64-bit keys that no handler has seen',
     405,
@@ -19,7 +19,7 @@ const faults: readonly [fault: string, firstSeed: number, RegExp][] = [
   ],
   [
     'a reused Buffer is stored with later content',
-    100,
+    120,
     /^(?![\s\S]*overwrites its bytes)[\s\S]*VIOLATED: a record has the content of its call.*b'#+'/,
   ],
   [
@@ -29,8 +29,29 @@ const faults: readonly [fault: string, firstSeed: number, RegExp][] = [
   ],
 ];
 
-describe.skipIf(!isInHistory(release))('generated applications find the faults of the SDK of 0.7.0', () => {
-  test.each(faults)('%s', { timeout: 300_000 }, async (_, firstSeed, pattern) => {
+const faultsOf080: readonly Fault[] = [
+  [
+    'what a send callback throws after an error is only logged',
+    150,
+    /VIOLATED: what a callback throws after an error is uncaught.*send callback gives up/,
+  ],
+  [
+    'what a commit callback throws after an error is only logged',
+    14,
+    /VIOLATED: what a callback throws after an error is uncaught.*commit callback gives up/,
+  ],
+  [
+    'a write that an abort has rejected is stored',
+    200,
+    /StreamWriter.write of \S+ fails with Error: aborted[\s\S]*VIOLATED: a failed record is absent/,
+  ],
+];
+
+describe.each([
+  { release: releases['0.7.0'], faults: faultsOf070 },
+  { release: releases['0.8.0'], faults: faultsOf080 },
+])('generated applications find the faults of the SDK of $release.version', ({ release, faults }) => {
+  test.skipIf(!isInHistory(release)).each(faults)('%s', { timeout: 300_000 }, async (_, firstSeed, pattern) => {
     const released = await loadSdk(checkOutRelease(release));
     // The first seed only saves time. If the broker or the generator changes its program, others of its kind follow.
     for (let seed = firstSeed; seed < firstSeed + 1_000 * kinds.length; seed += kinds.length) {

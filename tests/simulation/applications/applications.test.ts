@@ -9,7 +9,8 @@ const sampleSizeMax = 1_000;
 
 test('careless applications use every method and option of the SDK, which keeps its promises', async () => {
   const sdk = await loadSdk();
-  let unused = new Set(surfaceOf(['Client', 'Producer', 'Transaction', 'Consumer', 'Worker']));
+  const ofStreams = ['write', 'close', 'abort'].map((name) => `StreamWriter.${name}`);
+  let unused = new Set([...surfaceOf(['Client', 'Producer', 'Transaction', 'Consumer', 'Worker']), ...ofStreams]);
   expect([...unused]).toEqual(
     expect.arrayContaining(['Consumer.run(attempts)', 'Producer.flush(signal)', 'Worker.asyncDispose']),
   );

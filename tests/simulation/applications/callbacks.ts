@@ -90,6 +90,28 @@ export function listener(program: Program, name: string, options?: CallbackOptio
   return (...values) => body(values, undefined);
 }
 
+/** The body of a callback that receives the error of its call, and may want to end the program for it. */
+export function resultCallback(program: Program, name: string): (error: unknown, result: unknown) => void {
+  const body = careless(program, name);
+  const isStrict = program.chance(0.3);
+  return (error, result) => {
+    if (!error) return body([result], undefined);
+    const expect = (thrown: unknown): never => {
+      program.note(`  ${name} reacts to its error with`, thrown);
+      program.dueExceptions.push(thrown);
+      throw thrown;
+    };
+    let returned: unknown;
+    try {
+      if (isStrict) throw program.pick([error, new Error(`${name} gives up`, { cause: error })]);
+      returned = body([result], undefined);
+    } catch (thrown) {
+      expect(thrown);
+    }
+    return returned instanceof Promise ? returned.catch(expect) : returned;
+  };
+}
+
 /** Changes all data in a value, unless it is frozen. Returns another value for the property that held it. */
 export function change(value: unknown, overwritesBytes: boolean): unknown {
   if (typeof value === 'string') return 'changed';

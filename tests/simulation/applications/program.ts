@@ -23,6 +23,8 @@ export class Program {
   readonly unsettled = new Set<{ readonly name: string }>();
   /** Rejected promises that callbacks have returned although the SDK expects none. */
   readonly ownRejections = new WeakSet<object>();
+  /** What callbacks have thrown after they received an error, until it has reached the process. */
+  readonly dueExceptions: unknown[] = [];
   /** What a callback may do when it calls the client. */
   readonly actions: (() => unknown)[] = [];
   readonly transcript: string[] | undefined;

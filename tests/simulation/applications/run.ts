@@ -1,6 +1,8 @@
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { SimulationTimeout } from '@naru/runtime/simulated';
+import { onUncaught } from '../../../services/client/src/testing/uncaught-errors.ts';
 import { Program, type Sdk } from './program.ts';
 import { consumerProgram } from './programs/consumers.ts';
 import { producerProgram } from './programs/producers.ts';
@@ -42,11 +44,12 @@ export async function runProgram(seed: number, sdk: Sdk, detail?: 'transcript' |
   const program = new Program(seed, sdk, await Stage.start(seed), detail !== undefined);
   using _console = replace(console, 'error', (line) => program.note('  standard error:', line));
   const onUnhandled = (error: unknown, promise?: object): void => {
-    const isOwn = promise !== undefined && program.ownRejections.has(promise);
+    const due = program.dueExceptions.indexOf(error);
+    if (due >= 0) program.dueExceptions.splice(due, 1);
+    const isOwn = due >= 0 || (promise !== undefined && program.ownRejections.has(promise));
     program.check(isOwn, 'no error is left unhandled', error instanceof Error ? error.stack : error);
   };
-  using _rejections = replaceListeners('unhandledRejection', onUnhandled);
-  using _exceptions = replaceListeners('uncaughtException', onUnhandled);
+  using _listener = onUncaught(onUnhandled);
   if (program.reusesArguments) program.note('the program changes the arguments of each call afterwards');
   try {
     await program.sim.complete(programs[kindOf(seed)](program), 150_000);
@@ -55,6 +58,9 @@ export async function runProgram(seed: number, sdk: Sdk, detail?: 'transcript' |
     else onUnhandled(error);
   }
   for (const failure of program.stage.cluster.failures) onUnhandled(failure);
+  await setImmediate();
+  const { dueExceptions } = program;
+  program.check(dueExceptions.length === 0, 'what a callback throws after an error is uncaught', ...dueExceptions);
   return program;
 }
 
@@ -62,17 +68,4 @@ function replace<T, Key extends keyof T>(target: T, key: Key, value: T[Key]): Di
   const former = target[key];
   target[key] = value;
   return { [Symbol.dispose]: () => (target[key] = former) };
-}
-
-/** The listeners of a test runner would fail the test for the program's own rejections. */
-function replaceListeners(event: string, listener: (error: unknown) => void): Disposable {
-  const emitter: NodeJS.EventEmitter = process;
-  const former = emitter.listeners(event) as (() => void)[];
-  emitter.removeAllListeners(event).on(event, listener);
-  return {
-    [Symbol.dispose]: () => {
-      emitter.off(event, listener);
-      for (const each of former) emitter.on(event, each);
-    },
-  };
 }

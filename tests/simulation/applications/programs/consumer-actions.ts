@@ -1,6 +1,6 @@
 /** The calls that a program makes while it reads, from its callbacks and at any moment. */
 import type { CommitCallback, OffsetToCommit } from '@naru/client';
-import { listener } from '../callbacks.ts';
+import { resultCallback } from '../callbacks.ts';
 import { expectToSettle } from '../calls.ts';
 import { finish, type Inputs, skip } from '../model/inputs.ts';
 import type { Program } from '../program.ts';
@@ -51,7 +51,7 @@ export function commits(program: Program, consumer: AnyConsumer, inputs: Inputs)
     finish(inputs.all.filter(({ wasDelivered }) => wasDelivered));
     return undefined;
   };
-  const onCommit = listener(program, 'commit callback');
+  const onCommit = resultCallback(program, 'commit callback');
   const commitAsync = (): void => {
     const [offsets, { promise, resolve }] = [drawOffsets(), Promise.withResolvers<void>()];
     const callback: CommitCallback = (...values) => {

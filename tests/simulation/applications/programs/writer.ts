@@ -8,7 +8,7 @@ import type {
   SendManyError,
   SendOptions,
 } from '@naru/client';
-import { type Body, careless, change } from '../callbacks.ts';
+import { type Body, careless, change, resultCallback } from '../callbacks.ts';
 import { expectToSettle, watched } from '../calls.ts';
 import { type Send, Sends } from '../model/sends.ts';
 import { ignore, type Program } from '../program.ts';
@@ -34,13 +34,13 @@ export class Writer {
   readonly sends: Sends;
   readonly #program: Program;
   readonly #hasPartitioner: boolean;
-  readonly #callback: Body;
+  readonly #callback: ReturnType<typeof resultCallback>;
   readonly #iterator: Body;
 
   constructor(program: Program, client: Client, settings: ProducerOptions<Text, Text> = {}) {
     this.#program = program;
     this.sends = new Sends(program);
-    this.#callback = careless(program, 'send callback');
+    this.#callback = resultCallback(program, 'send callback');
     this.#iterator = careless(program, 'iterator');
     const callbacks = program.some(this.#callbacks());
     this.#hasPartitioner = 'partitioner' in callbacks;
@@ -131,7 +131,7 @@ export class Writer {
       if (error === null) this.sends.succeed(send, metadata);
       else this.sends.fail(send, error);
       resolve();
-      return this.#callback([metadata], undefined);
+      return this.#callback(error, metadata);
     });
     return promise;
   }
@@ -171,20 +171,47 @@ export class Writer {
   }
 
   stream(): Promise<void> {
-    const sends: Send[] = [];
-    const writer = this.producer.stream().getWriter();
-    const write = async (): Promise<[]> => {
-      for (const record of this.#generate(sends, { fate: { is: 'kept', isShared: true } })) {
-        const accepted = writer.write(record).catch(ignore);
-        if (this.#program.chance(0.5)) await accepted;
-      }
-      await writer.close();
-      return [];
-    };
-    writer.closed.catch(ignore);
-    const written = write();
+    const written = this.#stream();
     expectToSettle(this.#program, 'the stream', written);
-    return this.#settleAll(sends, written);
+    return written;
+  }
+
+  /** Closes or aborts the stream at its end, between two writes or at any moment. A rejected write stores nothing. */
+  async #stream(): Promise<void> {
+    const program = this.#program;
+    const sends: Send[] = [];
+    const writer = watched(program, 'StreamWriter', this.producer.stream().getWriter());
+    writer.closed.catch(ignore);
+    const writes: Promise<void>[] = [];
+    let ended: Promise<unknown> | undefined;
+    let isFlushed = false;
+    const abort = (): Promise<void> => writer.abort(new Error('aborted by the application'));
+    const end = (): Promise<unknown> => {
+      ended ??= program.chance(0.6) ? writer.close().then(() => (isFlushed = true), ignore) : abort().catch(ignore);
+      return ended;
+    };
+    if (program.chance(0.2)) void program.sleep(program.moment()).then(abort).catch(ignore);
+    try {
+      for (const record of this.#generate(sends, { fate: { is: 'kept', isShared: true } })) {
+        // Node throws instead of rejecting while the stream's `close` is running.
+        const written = (async () => writer.write(record))();
+        writes.push(written);
+        const settled = written.catch(ignore);
+        if (program.chance(0.15)) void end();
+        if (program.chance(0.1)) void program.act();
+        if (program.chance(0.4)) await settled;
+      }
+    } catch {
+      // The iterator has failed, and the stream is left open.
+      ended ??= Promise.resolve();
+    }
+    await end();
+    for (const [index, result] of (await Promise.allSettled(writes)).entries()) {
+      const send = sends[index] as Send;
+      if (result.status === 'rejected') this.sends.fail(send, result.reason, 'definite');
+      else if (isFlushed) this.sends.succeed(send);
+      else this.sends.fail(send, undefined, 'indefinite');
+    }
   }
 
   async #settleAll(sends: readonly Send[], call: Promise<RecordMetadata[]>): Promise<void> {
