@@ -49,6 +49,21 @@ test.each([undefined, serdes.json(), serdes.bytes()])(
     }),
 );
 
+test('a retry keeps the fields that were added to the record, but not those of its value', () =>
+  play(async (scene) => {
+    const consumer = scene.consumer<Buffer, unknown>({ value: serdes.json() });
+    const seen: boolean[] = [];
+    const run = consumer.run({ retry: { attempts: 2 } }, (record) => {
+      for (const target of [record, record.value as object]) {
+        seen.push('charged' in target);
+        Object.assign(target, { charged: true });
+      }
+      throw new Error('failed');
+    });
+    await expect(run).rejects.toThrow('failed');
+    expect(seen).toEqual([false, false, true, false]);
+  }));
+
 test.each([
   [{ deadLetter: null }, 0],
   [{ deadLetter: false }, 1],
