@@ -56,7 +56,7 @@ export const shareMutants: readonly Mutant[] = [
   {
     name: 'confirm-a-renewal-without-effect',
     file: state,
-    line: 'return { ...range, lock: { ...lock, untilMs: now.monotonicMs + rules.lockDurationMs } };',
+    line: 'return lockedUntil(range, now.monotonicMs + rules.lockDurationMs);',
     wrong: 'return range;',
     guard: 'Q3',
     test: 'services/broker/src/shares/core/share-state.property.test.ts',
@@ -248,8 +248,8 @@ export const shareMutants: readonly Mutant[] = [
   {
     name: 'deliver-without-a-lease',
     file: partition,
-    line: 'else if (nowMs < store.leasedUntilMs || state.availableCount(0) === 0) return true;',
-    wrong: 'else if (state) return true;',
+    line: 'return state.order === undefined || this.#options.clock.monotonicMs() < this.store.leasedUntilMs;',
+    wrong: 'return true;',
     guard: 'Q9',
     test: races,
   },

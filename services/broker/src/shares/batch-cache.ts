@@ -11,6 +11,10 @@ const readBytesMin = 65_536;
 const readBytesMax = 1_048_576;
 const readsPerPartitionMax = 16;
 const diskReadsMax = 8;
+/** The tasks that decode batches on threads. */
+const tasksMax = 4;
+/** All share partitions together index this many jobs in a turn of the event loop, which takes a few milliseconds. */
+const indexedJobsMax = 8_192;
 /** The next jobs of different keys can lie in many places. */
 const scattered = { readsMax: 256, bytesMax: readsPerPartitionMax * readBytesMax };
 
@@ -29,18 +33,37 @@ interface CachedRead extends Span {
   isUsed: boolean;
 }
 
-/** Bounds the memory and the disk reads of all batch caches of a broker (row 89). */
+/** Bounds the memory, the disk reads and the tasks of all batch caches of a broker (row 89). */
 export class CacheBudget {
   bytes = 0;
-  diskReads = 0;
-  /** The tasks that read keys on threads. */
-  tasks = 0;
   /** The caches that are not empty, starting with the one that was filled least recently. */
   readonly caches = new Set<BatchCache>();
-  /** Called when a disk read or a task has ended. */
+  indexedJobsLeft = indexedJobsMax;
+  /** Counts the work that could not start. */
+  refusedCount = 0;
+  /** Called once, when refused work may be able to start. */
   readonly waiting = new Set<() => void>();
+  readonly #free = { diskRead: diskReadsMax, task: tasksMax };
 
-  wakeWaiting(): void {
+  /** Returns whether the work may start. `end` must then follow. */
+  begin(work: 'diskRead' | 'task'): boolean {
+    const isFree = this.#free[work] > 0;
+    if (isFree) this.#free[work]--;
+    else this.refusedCount++;
+    return isFree;
+  }
+
+  end(work: 'diskRead' | 'task'): void {
+    this.#free[work]++;
+    this.#wake();
+  }
+
+  readonly onTurn = (): void => {
+    if (this.indexedJobsLeft <= 0) this.#wake();
+    this.indexedJobsLeft = indexedJobsMax;
+  };
+
+  #wake(): void {
     for (const wake of this.waiting) wake();
     this.waiting.clear();
   }
@@ -50,6 +73,7 @@ export class CacheBudget {
 export class BatchCache {
   readonly isolation: Isolation;
   isScattered = false;
+  isReading = false;
   readonly #partition: Partition;
   readonly #budget: CacheBudget;
   readonly #onRead: () => void;
@@ -57,7 +81,6 @@ export class BatchCache {
   #reads: CachedRead[] = [];
   /** The end of the log when a read returned nothing. Such a read proves nothing, and is repeated later. */
   #failedAtEnd = -1;
-  #isReading = false;
   #isClosed = false;
 
   constructor(partition: Partition, isolation: Isolation, budget: CacheBudget, onRead: () => void) {
@@ -77,7 +100,7 @@ export class BatchCache {
 
   /**
    * Returns the first batch that ends at or after `offset`. Its bytes are borrowed until the next call to any cache.
-   * Returns undefined if the batch is not in memory, and calls `onRead` when it is worth asking again.
+   * Returns undefined if the batch is not in memory. It then calls `onRead` later, unless the budget has refused.
    */
   batchAt(offset: number, isSequential: boolean): CachedBatch | undefined {
     const read = this.#find(offset) ?? this.#read(offset, isSequential);
@@ -123,28 +146,26 @@ export class BatchCache {
     const maxBytes = Math.max(readBytesMin, Math.min(readBytesMax, fairBytes));
     const inMemory = this.#partition.readNow(offset, maxBytes, this.isolation);
     if (inMemory !== undefined) return this.#keep(offset, inMemory);
-    if (this.#failedAtEnd === this.endOffset) return undefined;
-    budget.waiting.add(this.#onRead);
+    if (this.#failedAtEnd === this.endOffset || this.isReading) return undefined;
     // The object store has its own limit, and must not keep other groups from the disk while it hangs.
-    const slots = this.#partition.retained.isRemote(offset) ? 0 : 1;
-    if (!this.#isReading && budget.diskReads + slots <= diskReadsMax) void this.#readStored(offset, maxBytes, slots);
+    const isRemote = this.#partition.retained.isRemote(offset);
+    if (isRemote || budget.begin('diskRead')) void this.#readStored(offset, maxBytes, isRemote);
     return undefined;
   }
 
-  async #readStored(offset: number, maxBytes: number, slots: number): Promise<void> {
+  async #readStored(offset: number, maxBytes: number, isRemote: boolean): Promise<void> {
     const { endOffset } = this;
-    this.#isReading = true;
-    this.#budget.diskReads += slots;
+    this.isReading = true;
     // The log reports errors and damage, after which another replica becomes the leader.
     const result = await this.#partition.read(offset, maxBytes, this.isolation).catch((error: unknown) => {
       if (!(error instanceof StorageError)) throw error;
     });
-    this.#isReading = false;
-    this.#budget.diskReads -= slots;
+    this.isReading = false;
     const read = result?.kind === 'batches' ? this.#keep(offset, result) : undefined;
     if (read === undefined && offset >= this.#partition.confirmedStartOffset) this.#failedAtEnd = endOffset;
     if (this.#isClosed) this.close();
-    this.#budget.wakeWaiting();
+    this.#onRead();
+    if (!isRemote) this.#budget.end('diskRead');
   }
 
   #keep(offset: number, { records, sizeBytes, nextOffset, aborted = [] }: FetchedBatches): CachedRead | undefined {

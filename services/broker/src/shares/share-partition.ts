@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import type { shares } from '@naru/rpc';
-import { Alarm, backoffMs, type Clock, releaseAll, type Timers, type TurnEnd } from '@naru/runtime';
+import { Alarm, backoffMs, type Clock, releaseAll, type Timers } from '@naru/runtime';
 import { readsCommitted, type ShareSettings } from '../groups/share/share-settings.ts';
 import { isCompacted } from '../log/log-config.ts';
 import type { MemoryBudget } from '../memory/budget.ts';
@@ -23,7 +23,6 @@ import { notLeader, StateStore } from './state-store.ts';
 export interface SharePartitionOptions extends KeyIndexerOptions {
   readonly clock: Clock;
   readonly timers: Timers;
-  readonly turnEnd: TurnEnd;
   readonly logger: Logger;
   readonly links: CoordinatorLinks;
   readonly letters: Pick<DeadLetterWriter, 'write'>;
@@ -46,6 +45,17 @@ export interface Subscriber {
   /** Lets the session acquire records. Returns true if it has only told its member that records are available. */
   takeTurn(): boolean;
 }
+
+/** What is left in a share partition after an acquisition. */
+export type Rest =
+  /** Records that can be acquired now. */
+  | 'more'
+  /** Records that the broker has no capacity to read now. See `whenFree`. */
+  | 'refused'
+  /** Records that are being read. The waiting subscribers get their turns afterwards. */
+  | 'loading'
+  /** Nothing for this member until its next turn. */
+  | 'none';
 
 /** Until it has loaded its state, a share partition also stands for the progress that its coordinator will create. */
 export const openingBytes: number = itemBytes.sharePartition + itemBytes.shareProgress;
@@ -154,6 +164,13 @@ export class SharePartition implements Watcher {
     return (this.state?.availableCount(this.#cache.endOffset) ?? 0) > 0;
   }
 
+  /** Whether acquired jobs may be sent in this instant. Ordered jobs need the lease (Q9). */
+  get mayDeliver(): boolean {
+    const { state } = this;
+    if (state === undefined || this.store.isFailing) return false;
+    return state.order === undefined || this.#options.clock.monotonicMs() < this.store.leasedUntilMs;
+  }
+
   /** Undefined until the state is loaded. */
   progress(): shares.ShareProgress | undefined {
     const { state, leaderEpoch, deadLetterProblem } = this;
@@ -183,45 +200,79 @@ export class SharePartition implements Watcher {
     return read === undefined || read.nextOffset < this.#cache.endOffset ? bytesMax : read.sizeBytes;
   }
 
-  /** Nothing is delivered while the state cannot be stored, because every job might have to be repeated. */
+  /** Calls `wake` once, when refused work may be able to start. */
+  whenFree(wake: () => void): void {
+    this.#options.budget.waiting.add(wake);
+  }
+
+  /** The jobs must be held unless `mayDeliver` is true when they are sent. */
   acquire(
     holder: Holder & { readonly caller: Client },
     room: Room,
     held: ReadonlySet<number> | undefined,
-  ): [Acquisition, hasMore: boolean] | [] {
+  ): [Acquisition, Rest] | [] {
+    const { budget } = this.#options;
+    const { refusedCount } = budget;
     const now = this.#now();
     const state = this.#advance(now);
-    if (state === undefined || this.store.isFailing) return [];
+    if (state === undefined) return [];
+    if (holder.ordersByKey) this.#requestOrder(state);
+    if (this.#isBlocked(state, now.monotonicMs)) return [];
     this.#admitJobs(state, holder.caller);
-    if (holder.ordersByKey) state.requestOrder();
-    if (state.order && !this.#prepareKeys(state, state.order, room, now.monotonicMs)) return [];
+    if (state.order) this.#prepareKeys(state, state.order, room);
     const acquisition = new Acquisition(state, this.#cache, holder, room);
-    const hasMore = acquisition.run(now, held);
+    let rest: Rest = 'none';
+    if (acquisition.run(now, held)) rest = 'more';
+    else if (budget.refusedCount > refusedCount) rest = 'refused';
+    else if (this.#cache.isReading || this.#indexer?.isBusy) rest = 'loading';
     if (state.hasChanges && !this.store.isBusy && this.store.dueMs === undefined) this.wake();
-    if (acquisition.acquired.length === 0) return [acquisition, hasMore];
+    if (acquisition.acquired.length === 0) return [acquisition, rest];
     const { traffic } = this.partition;
     traffic.fetchRequests.add();
     traffic.bytesOut.add(acquisition.sizeBytes);
     traffic.messagesOut.add(acquisition.acquired.reduce((sum, range) => sum + sizeOf(range), 0));
     this.#cache.moveTo(state.startOffset, state.nextOffset);
     this.#alarm.by(state.nextDeadlineMs(now));
-    return [acquisition, hasMore];
+    return [acquisition, rest];
   }
 
-  /** Finds the jobs that have a turn. Returns whether this leader may deliver them now. */
-  #prepareKeys(state: ShareState, order: KeyOrder, room: Room, nowMs: number): boolean {
-    const { store } = this;
+  /** Calls `done` when a call has ended, which gives the lease unless it has failed or taken unusually long. */
+  renewLease(done?: (hasSucceeded: boolean) => void): void {
+    this.store.renewLease(done);
+    this.wake();
+  }
+
+  /** See `ShareState.endHold`. */
+  endHold(spans: readonly Span[], isDelivered: boolean): void {
+    const now = this.#now();
+    this.state?.endHold(spans, isDelivered, now);
+    if (!isDelivered) this.wake();
+    else if (this.state !== undefined) this.#alarm.by(this.state.nextDeadlineMs(now));
+  }
+
+  /** The request is stored before the first delivery, usually by the write that obtains the lease. */
+  #requestOrder(state: ShareState): void {
+    const { order } = state;
+    state.requestOrder(true, !state.hasChanges && !this.store.isBusy);
+    if (state.order === order) return;
+    this.store.leasedUntilMs = 0;
+    this.wake();
+  }
+
+  /** Nothing is acquired while the state cannot be stored, because every job might have to be repeated. */
+  #isBlocked({ order }: ShareState, nowMs: number): boolean {
+    const { isFailing, leasedFromMs } = this.store;
+    if (order === undefined || nowMs >= leasedFromMs) return isFailing;
+    this.#alarm.by(leasedFromMs);
+    return true;
+  }
+
+  /** Finds the jobs that have a turn. */
+  #prepareKeys(state: ShareState, order: KeyOrder, room: Room): void {
     this.#cache.isScattered = true;
     order.isCompacted = isCompacted(this.partition.log.config);
     this.#indexer ??= new KeyIndexer(this.#options, this.#cache, this.wake);
     if (this.#hasRoomFor(order)) this.#indexer.run(state, order, room.records);
-    if (nowMs < store.leasedFromMs) this.#alarm.by(store.leasedFromMs);
-    else if (nowMs < store.leasedUntilMs || state.availableCount(0) === 0) return true;
-    else if (!store.isBusy) {
-      store.requireCall();
-      this.wake();
-    }
-    return false;
   }
 
   #hasRoomFor({ queuedCount }: KeyOrder): boolean {
@@ -335,7 +386,7 @@ export class SharePartition implements Watcher {
     if (this.closed !== undefined) return;
     if (state !== undefined) {
       if (!this.store.isBusy) state.admitRequeued();
-      this.#giveTurns(state, nowMs);
+      if (!this.#isBlocked(state, nowMs)) this.#giveTurns(state, nowMs);
       if (this.#settings.deadLetterTopic === undefined || state.awaitingLetter.length === 0)
         this.#letterProblem = undefined;
       else if (nowMs >= this.#lettersDueMs) void this.#writeLetters(state);

@@ -29,6 +29,8 @@ interface Waiter {
 export class StateCall {
   /** It starts as soon as possible, even without changes. */
   isRequired = false;
+  /** It is a write even without changes, because the writes of many share partitions share a request. */
+  isWrite = false;
   hasSucceeded = false;
   readonly waiters: Waiter[] = [];
 }
@@ -76,6 +78,8 @@ export class StateStore {
   leasedUntilMs = 0;
   #startedMs = 0;
   #lastCallMs = 0;
+  #hadFailures = false;
+  readonly #leaseWaiters: ((hasSucceeded: boolean) => void)[] = [];
   readonly #options: StateStoreOptions;
   #phase: Phase = { name: 'idle' };
   /** The call that has not started yet. */
@@ -106,6 +110,12 @@ export class StateStore {
     return this.#next;
   }
 
+  /** Calls `done` when the attempt in flight, or else a new one, has ended. The lease may have expired by then. */
+  renewLease(done: ((hasSucceeded: boolean) => void) | undefined): void {
+    if (!this.isBusy) this.requireCall().isWrite = true;
+    if (done !== undefined) this.#leaseWaiters.push(done);
+  }
+
   /** Calls `done` when all changes of the state so far are replicated. After an error, they may still take effect. */
   whenStored(state: ShareState, done: Waiter['done']): void {
     const call = state.hasChanges ? this.#next : this.#phase.call;
@@ -131,13 +141,16 @@ export class StateStore {
     const isDue =
       this.dueMs === undefined ? isWanted || nowMs - this.#checkedMs >= checkIntervalMs : nowMs >= this.dueMs;
     if (!isDue) return;
-    if (!state?.hasChanges) {
+    const isWrite = state !== undefined && (state.hasChanges || call.isWrite);
+    // A check may have been waiting for its turn.
+    if (isWrite) this.#leaveLine();
+    else {
       this.#isInLine = true;
       if (!this.#options.links.beginLoad(this.#options.key, this.#options.onSettled)) return;
     }
     this.#next = new StateCall();
     this.#startedMs = nowMs;
-    this.#start(call, state?.hasChanges ? this.#writeAttempt(state, nowMs) : this.#loadAttempt(state));
+    this.#start(call, isWrite ? this.#writeAttempt(state, nowMs) : this.#loadAttempt(state));
   }
 
   close(error: ShareError): void {
@@ -145,6 +158,7 @@ export class StateStore {
     this.#phase = { name: 'closed' };
     this.#leaveLine();
     for (const { done } of waiters) done(error);
+    for (const done of this.#leaseWaiters.splice(0)) done(false);
   }
 
   #leaveLine(): void {
@@ -212,7 +226,9 @@ export class StateStore {
         this.#checkedMs = clock.monotonicMs();
         // The time that the previous call took is added, because a slow coordinator must not stop the deliveries.
         this.leasedUntilMs = Math.min(this.#startedMs + this.#lastCallMs, this.#checkedMs) + leaseMs;
-        this.#lastCallMs = this.#failures > 0 ? 0 : this.#checkedMs - this.#startedMs;
+        // One outage says nothing about the next call, but a coordinator can be so slow that every call fails at first.
+        this.#lastCallMs = this.#failures > 0 && !this.#hadFailures ? 0 : this.#checkedMs - this.#startedMs;
+        this.#hadFailures = this.#failures > 0;
         this.#failures = 0;
         this.problem = undefined;
         call.hasSucceeded = true;
@@ -235,6 +251,7 @@ export class StateStore {
         if (this.#failures === quietFailuresMax && links.mayWarn(clock.monotonicMs()))
           logger.warn({ ...key, error: name }, 'could not store share state');
     }
+    for (const done of this.#leaseWaiters.splice(0)) done(name === 'NONE');
   }
 }
 

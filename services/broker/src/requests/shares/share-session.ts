@@ -13,11 +13,13 @@ import type { Holder, Range } from '../../shares/core/ranges.ts';
 import { malformedAcknowledgement, notAcquired, type ShareError } from '../../shares/core/share-rules.ts';
 import { orderRefusal } from '../../shares/keys/refusals.ts';
 import type { PartitionId, ShareLeader } from '../../shares/share-leader.ts';
-import { openingBytes, type SharePartition, type Subscriber } from '../../shares/share-partition.ts';
+import { openingBytes, type Rest, type SharePartition, type Subscriber } from '../../shares/share-partition.ts';
 import type { StateCall } from '../../shares/state-store.ts';
 import { Access } from '../authorization/access.ts';
 import { need } from '../authorization/required-acls.ts';
 import type { ResponseShare } from '../limits/response-memory.ts';
+import { HeldDelivery, type Part } from './held-delivery.ts';
+import { ReadyPartitions } from './ready-partitions.ts';
 
 export const groupNeeds = [need('read', 'group')];
 export const topicNeeds = [need('read', 'topic')];
@@ -25,6 +27,11 @@ export const topicNeeds = [need('read', 'topic')];
 /** Bounds the memory of a session in addition to the size of the cluster. */
 const unknownPartitionsMax = 1_000;
 const topicNameLengthMax = 249;
+/** While the broker cannot start further reads, a session tries this many partitions, whose records may be in memory. */
+const refusalsMax = 16;
+/** A session obtains leases ahead for the partitions that it is expected to reach within this time. */
+const leaseAheadMs = 250;
+const leasesAheadMax = 256;
 
 export interface Member extends Omit<shares.ShareSessionStart, 'clientId'> {
   readonly isWorker: boolean;
@@ -53,6 +60,8 @@ interface Entry extends PartitionId, Subscriber {
   /** The call to the coordinator after which the state is known not to predate a reset. */
   checkCall: StateCall | undefined;
   hasAwaitedElection: boolean;
+  /** Its records were being read when it was last examined. */
+  isLoading: boolean;
   /** The memory that the session holds for a share partition that it will open. */
   reservedBytes: number;
 }
@@ -66,7 +75,7 @@ export function keyOf({ topicId, partition }: PartitionId): string {
 /**
  * The share session of one member with this broker, in either protocol. It owns the member's locks and has at most one
  * waiting demand. A partition is either *ready* to be examined, or waits for its turn at its share partition, so the
- * cost of a demand does not depend on the number of idle partitions.
+ * cost of a demand does not depend on the number of partitions.
  */
 export class ShareSession implements Holder, Expiring {
   readonly groupId: string;
@@ -92,8 +101,12 @@ export class ShareSession implements Holder, Expiring {
   readonly #memory: Holding;
   readonly #entries = new Map<string, Entry>();
   readonly #unknown = new Set<Entry>();
-  readonly #ready = new Set<Entry>();
+  readonly #ready = new ReadyPartitions<Entry>();
   #demand: Demand | undefined;
+  /** The response to the demand, while it waits for leases. */
+  #heldDelivery: HeldDelivery | undefined;
+  /** The partitions in the responses since the last one that has waited for leases, including that one. */
+  #sinceHold = { partsCount: 0, startMs: 0 };
   #held = new Map<string, Set<number>>();
   #isProlonged = false;
   /** Undefined when the demand has expired. */
@@ -131,7 +144,7 @@ export class ShareSession implements Holder, Expiring {
 
   /** In Kafka's protocol, the session belongs to the connection of its latest request, and ends with it. */
   moveTo(caller: Caller, closeListeners: LazySet<() => void> | undefined): void {
-    this.#respond(emptyDelivery);
+    this.#respond(this.#withdraw());
     this.caller = caller;
     this.#connection?.delete(this.#onDisconnect);
     this.#connection = closeListeners;
@@ -176,7 +189,7 @@ export class ShareSession implements Holder, Expiring {
 
   #add(key: string, { topicId, partition }: PartitionId, reservedBytes: number): void {
     const takeTurn = (): boolean => {
-      if (this.#entries.get(key) === entry) this.#ready.add(entry);
+      if (this.#entries.get(key) === entry) this.#ready.add(entry, entry.isLoading);
       const demand = this.#demand;
       this.#serve();
       return demand?.maxRecords === 0 && this.#demand !== demand;
@@ -191,6 +204,7 @@ export class ShareSession implements Holder, Expiring {
       shared: undefined,
       checkCall: undefined,
       hasAwaitedElection: false,
+      isLoading: false,
       reservedBytes,
     };
     this.#leader.promisedBytes += reservedBytes;
@@ -247,7 +261,7 @@ export class ShareSession implements Holder, Expiring {
 
   /** Replaces the waiting demand. */
   demand(demand: Demand): void {
-    this.#respond(emptyDelivery);
+    this.#respond(this.#withdraw());
     this.#demand = demand;
     this.#held = new Map();
     for (const batch of demand.held) {
@@ -278,6 +292,7 @@ export class ShareSession implements Holder, Expiring {
     if (this.isClosed) return;
     this.isClosed = true;
     this.failure = error;
+    this.#withdraw();
     this.#memory.resize(0);
     this.forgetAll();
     for (const shared of this.#leader.ofGroup(this.groupId)) {
@@ -308,9 +323,9 @@ export class ShareSession implements Holder, Expiring {
   }
 
   /** Members that were already waiting take their turns first. */
-  #serveSoon(): void {
+  readonly #serveSoon = (): void => {
     if (this.#demand !== undefined) this.#leader.options.turnEnd.schedule(this.#serve);
-  }
+  };
 
   readonly #serve = (): void => {
     if (this.#aclVersion !== this.#authorizer.version) {
@@ -320,18 +335,42 @@ export class ShareSession implements Holder, Expiring {
     }
     if (this.ordersByKey) this.#checkOrder();
     const demand = this.#demand;
-    if (demand === undefined) return;
+    if (demand === undefined || this.#heldDelivery !== undefined) return;
     const { maxRecords, maxBytes, refusesSuspect, prefersNew, batchSize, share } = demand;
     const roomBytes = demand.isThrottled?.() ? 0 : share?.memory.fetchBytesFor(share.reader);
     if (roomBytes === 0) share?.memory.retry(this.#serve);
     const bytes = Math.min(maxBytes, this.#leader.options.responseBytesMax, roomBytes ?? maxBytes);
     const mayAcquire = roomBytes !== 0 && this.#hasBytes(Math.min(demand.minBytes ?? 0, bytes));
-    const delivery = this.#collect(
+    const { parts, hasMore } = this.#collect(
       mayAcquire ? { records: maxRecords, bytes, isEmpty: true, refusesSuspect, prefersNew, batchSize } : undefined,
     );
-    if (delivery.partitions.length > 0 || delivery.hasMore || this.#slot === undefined) this.#respond(delivery);
-    for (const { records } of delivery.partitions) releaseAll(records);
+    if (parts.some(({ shared }) => shared?.mayDeliver === false)) this.#hold(parts, hasMore, share);
+    else if (parts.length > 0 || hasMore || this.#slot === undefined) this.#respond(parts, hasMore);
   };
+
+  #hold(parts: readonly Part[], hasMore: boolean, share: ResponseShare | undefined): void {
+    const { clock } = this.#leader.options;
+    this.#heldDelivery = new HeldDelivery(parts, share?.memory, (kept) => {
+      this.#heldDelivery = undefined;
+      this.#sinceHold = { partsCount: 0, startMs: clock.monotonicMs() };
+      if (kept.length > 0) this.#respond(kept, hasMore || kept.length < parts.length || this.#ready.size > 0);
+      else this.#serveSoon();
+    });
+    // A fast member would otherwise wait for the coordinator in each request. At most two leases are wasted for each job.
+    const { partsCount, startMs } = this.#sinceHold;
+    let left = Math.min(leasesAheadMax, partsCount * Math.min(2, leaseAheadMs / (clock.monotonicMs() - startMs)));
+    for (const { shared } of this.#ready) {
+      if (!(left-- >= 1)) break;
+      if (shared?.state?.order && shared.hasRecords && !shared.mayDeliver) shared.renewLease();
+    }
+  }
+
+  /** Takes back the jobs of a response that waits for leases, and returns its errors. */
+  #withdraw(): readonly Part[] {
+    const errors = this.#heldDelivery?.withdraw() ?? [];
+    this.#heldDelivery = undefined;
+    return errors;
+  }
 
   #checkOrder(): void {
     const { publisher, settingsOf } = this.#leader.options;
@@ -341,38 +380,69 @@ export class ShareSession implements Holder, Expiring {
 
   #hasBytes(minBytes: number): boolean {
     if (minBytes <= 1 || this.#slot === undefined) return true;
-    let left = minBytes;
+    let left = minBytes - this.#ready.asideBytes;
     for (const { shared } of this.#ready) if (left > 0) left -= shared?.availableBytes(left) ?? 0;
     return left <= 0;
   }
 
   /** An examined partition moves to the end of the ready ones, so that a backlog does not starve the others. */
-  #collect(room: Room | undefined): Delivery {
-    const delivery = { partitions: [] as shares.SharePartitionResult[], sizeBytes: 0, hasMore: false };
+  #collect(room: Room | undefined): { readonly parts: Part[]; readonly hasMore: boolean } {
+    const parts: Part[] = [];
+    this.#ready.reconsider(this.#reasonToDecline(room));
     let left = this.#ready.size;
+    let refusals = 0;
     for (const entry of this.#ready) {
-      if (left-- === 0 || delivery.hasMore) break;
+      if (left-- === 0 || refusals === refusalsMax) break;
       const error = this.#denial(entry) ?? this.#attach(entry);
-      const { shared } = entry;
-      const isChecked = error === undefined && shared !== undefined && entry.checkCall?.hasSucceeded;
-      const [taken, hasMore = false] = isChecked && room ? shared.acquire(this, room, this.#held.get(entry.key)) : [];
-      delivery.hasMore = hasMore;
-      if (taken !== undefined && taken.acquired.length > 0) {
-        delivery.partitions.push({ ...this.resultOf(entry), records: taken.records, acquired: taken.acquired });
-        delivery.sizeBytes += taken.sizeBytes;
-        shared?.waiting.delete(entry);
-      } else if (hasMore) break;
-      this.#ready.delete(entry);
-      // Records that this demand cannot take may suit the next one.
-      if (error !== undefined || shared?.hasRecords) this.#ready.add(entry);
-      if (!hasMore) shared?.waiting.add(entry);
-      if (error === undefined) continue;
-      delivery.partitions.push(this.resultOf(entry, error));
-      // Kafka's clients expect a partition to remain in the session after an error.
-      if (this.isWorker) this.forget(entry);
-      else this.#detach(entry);
+      if (error !== undefined) {
+        parts.push({ result: this.resultOf(entry, error), sizeBytes: 0, shared: undefined });
+        this.#afterError(entry);
+        continue;
+      }
+      const rest = this.#examine(entry, room, parts);
+      if (rest === 'more') return { parts, hasMore: true };
+      if (rest === 'refused') refusals++;
     }
-    return delivery;
+    return { parts, hasMore: refusals > 0 && parts.length > 0 };
+  }
+
+  /** Adds the records of the partition to `parts`, and decides when it is examined again. */
+  #examine(entry: Entry, room: Room | undefined, parts: Part[]): Rest {
+    const { shared } = entry;
+    const isChecked = shared !== undefined && entry.checkCall?.hasSucceeded === true;
+    const [taken, rest = 'none'] = isChecked && room ? shared.acquire(this, room, this.#held.get(entry.key)) : [];
+    const hasTaken = taken !== undefined && taken.acquired.length > 0;
+    if (hasTaken) {
+      const { records, acquired, sizeBytes } = taken;
+      parts.push({ result: { ...this.resultOf(entry), records, acquired }, sizeBytes, shared });
+    } else if (rest === 'more') return rest;
+    entry.isLoading = rest === 'loading';
+    this.#ready.delete(entry);
+    if (shared === undefined) return rest;
+    if (hasTaken || rest === 'refused') shared.waiting.delete(entry);
+    if (rest === 'refused') shared.whenFree(this.#serveSoon);
+    else if (rest !== 'more') shared.waiting.add(entry);
+    if (!isChecked || !shared.hasRecords) return rest;
+    const reason = this.#reasonToDecline(room);
+    const minBytes = room ? 0 : (this.#demand?.minBytes ?? 0);
+    if (hasTaken || rest === 'refused') this.#ready.add(entry);
+    else if (reason) this.#ready.setAside(entry, reason, minBytes > 1 ? shared.availableBytes(minBytes) : 0);
+    return rest;
+  }
+
+  /** Why the member might not receive records that another member could acquire. */
+  #reasonToDecline(room: Room | undefined): string | undefined {
+    if (room === undefined) return 'no room';
+    if (this.suspect !== undefined) return 'holds a suspect';
+    return room.refusesSuspect ? 'refuses suspects' : undefined;
+  }
+
+  /** Kafka's clients expect a partition to remain in the session after an error. */
+  #afterError(entry: Entry): void {
+    this.#ready.delete(entry);
+    this.#ready.add(entry);
+    if (this.isWorker) this.forget(entry);
+    else this.#detach(entry);
   }
 
   /** Connects the entry to its current share partition. It remains unconnected while this broker becomes the leader. */
@@ -413,11 +483,14 @@ export class ShareSession implements Holder, Expiring {
     entry.shared = undefined;
   }
 
-  #respond(delivery: Delivery): void {
+  #respond(parts: readonly Part[], hasMore = false): void {
     const demand = this.#demand;
     if (this.#slot !== undefined) this.#leader.options.deadlines.clear(this, this.#slot);
     this.#slot = undefined;
     this.#demand = undefined;
-    demand?.respond(delivery);
+    const partitions = parts.map(({ result }) => result);
+    this.#sinceHold.partsCount += parts.length;
+    demand?.respond({ partitions, sizeBytes: sumOf(parts, ({ sizeBytes }) => sizeBytes), hasMore });
+    for (const { records } of partitions) releaseAll(records);
   }
 }

@@ -68,6 +68,7 @@ const noHistory: History = { deliveryCount: 0, failureCount: 0, outcome: 'releas
 const predecessorsMax = 100;
 /** Without room in the memory, a share partition still indexes this many jobs. */
 const indexedMin = 8;
+const heldUntilMs = Number.POSITIVE_INFINITY;
 
 type Next = Range | Death | typeof finished | typeof undelivered;
 
@@ -207,15 +208,15 @@ export class ShareState {
     };
   }
 
-  /** A member's wish for order lasts until the group has a setting of its own. */
-  requestOrder(isRequested = true): void {
+  /** A member's wish for order lasts until the group has a setting of its own. `isStored`: no write is outstanding. */
+  requestOrder(isRequested = true, isStored = false): void {
     const isOrdered = isRequested && this.#rules.keyConcurrency === undefined;
     if (isOrdered !== this.#isOrdered) this.#changed.isEmpty = false;
     this.#isOrdered = isOrdered;
     if (this.#keyConcurrency === (this.order?.concurrency ?? Infinity)) return;
     this.#reorder(this.order?.waiting ?? new OffsetSet());
     // The new index does not know the jobs whose ends are not stored yet.
-    this.order?.pauseUntilStored();
+    if (!isStored) this.order?.pauseUntilStored();
   }
 
   get #keyConcurrency(): number {
@@ -327,6 +328,20 @@ export class ShareState {
     };
   }
 
+  /** The response with these acquired jobs must wait, so their locks neither expire nor allow acknowledgements. */
+  hold(spans: readonly Span[]): void {
+    for (const span of spans) this.#apply('renew', span, (range) => lockedUntil(range, heldUntilMs));
+  }
+
+  /** Starts the locks of held jobs, or makes the jobs available as if they had not been acquired. */
+  endHold(spans: readonly Span[], isDelivered: boolean, now: Now): void {
+    const untilMs = now.monotonicMs + this.#rules.lockDurationMs;
+    for (const span of spans) {
+      if (isDelivered) this.#apply('renew', span, (range) => lockedUntil(range, untilMs));
+      else this.#apply('return', span, (range) => unlocked(range, this.#rules));
+    }
+  }
+
   /**
    * Finishes offsets that hold no deliverable record, and returns those that were unfinished. A running job can still
    * be acknowledged, and the broker still writes a dead letter with the origin of the record.
@@ -383,6 +398,7 @@ export class ShareState {
       let offset = holder.isWorker ? ack.firstOffset : Math.max(ack.firstOffset, this.startOffset);
       for (const range of this.#all.overlapping(ack)) {
         if (range.lock?.holder !== holder || range.firstOffset > offset) return notAcquired;
+        if (range.lock.untilMs === heldUntilMs) return notAcquired;
         offset = range.lastOffset + 1;
       }
       if (offset <= ack.lastOffset) return notAcquired;
@@ -492,7 +508,7 @@ export class ShareState {
         return finished;
       case 'renew':
         this.#counters.renewed += sizeOf(range);
-        return { ...range, lock: { ...lock, untilMs: now.monotonicMs + rules.lockDurationMs } };
+        return lockedUntil(range, now.monotonicMs + rules.lockDurationMs);
       case 'isolate':
         return { ...range, lock: { ...lock, isIsolated: true } };
       case 'return':
@@ -553,6 +569,10 @@ export class ShareState {
     if (hasLetter) totals.deadLetterTopic = range.lock?.holder.deadLetterTopic ?? totals.deadLetterTopic;
     else totals.discarded += sizeOf(range);
   }
+}
+
+function lockedUntil(range: Range, untilMs: number): Range {
+  return { ...range, lock: { ...(range.lock as Lock), untilMs } };
 }
 
 function dueTime({ wallMs }: Now, delayMs: number): number {

@@ -1,4 +1,5 @@
 import { readBatchHeader } from '@naru/record';
+import type { TurnEnd } from '@naru/runtime';
 import { TaskMemory, WorkerError, type Workers } from '@naru/runtime/workers';
 import type { BatchCache, CacheBudget, CachedBatch } from '../batch-cache.ts';
 import type { KeyOrder } from '../core/key-order.ts';
@@ -12,10 +13,10 @@ const jobsPerTurnMin = 128;
 /** A batch takes as long as this many of its jobs. */
 const batchJobs = 4;
 const taskBytesMax = 262_144;
-const tasksMax = 4;
 
 export interface KeyIndexerOptions {
   readonly workers: Workers;
+  readonly turnEnd: TurnEnd;
   readonly budget: CacheBudget;
   /** `batch.max.decoded.bytes`. */
   readonly decodedBytesMax: number;
@@ -52,6 +53,10 @@ export class KeyIndexer {
     return 20 * (this.#chunk?.offsets.length ?? 0);
   }
 
+  get isBusy(): boolean {
+    return this.#thread === 'busy';
+  }
+
   onTurn({ indexedCount }: KeyOrder): void {
     this.#jobsLeft = Math.min(jobsPerTurnMax, jobsPerTurnMin + indexedCount);
   }
@@ -65,9 +70,19 @@ export class KeyIndexer {
 
   /** Continues until more than `wantedCount` jobs are ready. Calls `wake` when an interrupted run can continue. */
   run(state: ShareState, order: KeyOrder, wantedCount: number): void {
+    const { budget, turnEnd } = this.#options;
+    const jobsLeft = this.#jobsLeft;
+    this.#index(state, order, wantedCount);
+    budget.indexedJobsLeft -= jobsLeft - this.#jobsLeft;
+    if (this.#jobsLeft < jobsLeft) turnEnd.schedule(budget.onTurn);
+  }
+
+  #index(state: ShareState, order: KeyOrder, wantedCount: number): void {
+    const { budget } = this.#options;
     const { endOffset } = this.#cache;
     for (let offset = state.offsetToIndex; offset < endOffset; offset = state.offsetToIndex) {
       if (order.ready.size > Math.min(wantedCount, state.freeLocks) && order.ready.first < offset) return;
+      if (budget.indexedJobsLeft <= 0) return void budget.refusedCount++;
       if (this.#jobsLeft-- <= 0) return void this.#wake();
       const chunk = this.#chunkAt(offset);
       if (chunk === undefined) return;
@@ -99,8 +114,7 @@ export class KeyIndexer {
       this.#jobsLeft -= recordsCount / batchJobs;
       return this.#keep(offset, batch.leaderEpoch, readKeys(batch.bytes, this.#options.decodedBytesMax));
     }
-    if (this.#options.budget.tasks < tasksMax) void this.#readOnThread(offset, batch);
-    else this.#options.budget.waiting.add(this.#wake);
+    if (this.#options.budget.begin('task')) void this.#readOnThread(offset, batch);
     return undefined;
   }
 
@@ -119,7 +133,6 @@ export class KeyIndexer {
     const memory = new TaskMemory();
     memory.reserve(length).set(Buffer.concat(copies));
     this.#thread = 'busy';
-    budget.tasks++;
     try {
       const keys = await workers.run(readKeysTask, { length, decodedBytesMax }, { memory: [memory] });
       this.#keep(offset, first.leaderEpoch, keys);
@@ -128,9 +141,8 @@ export class KeyIndexer {
       if (!(error instanceof WorkerError)) throw error;
       [this.#thread, this.problem] = ['failed', `the keys of its jobs cannot be read: ${error.message}`];
     }
-    budget.tasks--;
-    budget.waiting.add(this.#wake);
-    budget.wakeWaiting();
+    this.#wake();
+    budget.end('task');
   }
 
   #keep(firstOffset: number, leaderEpoch: number, keys: RecordKeys): Chunk {
