@@ -6,6 +6,7 @@ import { filterBatchesTask, mapKeysTask } from './log/compaction/cleaning-tasks.
 import { recompressTask } from './requests/produce/recompress-task.ts';
 import { checkBatchTask } from './requests/produce/record-check.ts';
 import { copyLettersTask } from './shares/dead-letters/letter-format.ts';
+import { readExcerptTask } from './shares/excerpts/read-excerpt.ts';
 import { readKeysTask } from './shares/keys/read-keys.ts';
 
 serveTasks([
@@ -15,6 +16,7 @@ serveTasks([
   recompressTask,
   copyLettersTask,
   readKeysTask,
+  readExcerptTask,
   digestTask,
   matchTopicsTask,
 ]);

@@ -10,6 +10,7 @@ const batchOverheadBytes = 200;
 const readBytesMin = 65_536;
 const readBytesMax = 1_048_576;
 const readsPerPartitionMax = 16;
+const newestSweepsMax = 30;
 const diskReadsMax = 8;
 /** The tasks that decode batches on threads. */
 const tasksMax = 4;
@@ -30,7 +31,7 @@ interface CachedRead extends Span {
   readonly batches: readonly CachedBatch[];
   readonly records: readonly Uint8Array[];
   readonly costBytes: number;
-  isUsed: boolean;
+  idleSweeps: number;
 }
 
 /** Bounds the memory, the disk reads and the tasks of all batch caches of a broker (row 89). */
@@ -38,6 +39,8 @@ export class CacheBudget {
   bytes = 0;
   /** The caches that are not empty, starting with the one that was filled least recently. */
   readonly caches = new Set<BatchCache>();
+  /** `byUse` begins with the excerpt that was used least recently. Their bytes are not included in `bytes`. */
+  readonly excerpts = { bytes: 0, cachesCount: 0, byUse: new Set<{ readonly drop: () => void }>() };
   indexedJobsLeft = indexedJobsMax;
   /** Counts the work that could not start. */
   refusedCount = 0;
@@ -105,7 +108,7 @@ export class BatchCache {
   batchAt(offset: number, isSequential: boolean): CachedBatch | undefined {
     const read = this.#find(offset) ?? this.#read(offset, isSequential);
     if (read === undefined) return undefined;
-    read.isUsed = true;
+    read.idleSweeps = 0;
     let low = 0;
     let high = read.batches.length - 1;
     while (low < high) {
@@ -124,11 +127,11 @@ export class BatchCache {
     if (this.#budget.bytes < cachedBytesMax / 2) this.batchAt(read.lastOffset + 1, true);
   }
 
-  /** Drops the reads that were not used since the previous call. */
-  sweep(): void {
+  /** Drops the reads that were not used since the previous call. A slow member may yet ask for the newest one. */
+  sweep(hasRecords: boolean): void {
+    const [newest] = hasRecords ? this.#reads : [];
     this.#failedAtEnd = -1;
-    this.#drop(({ isUsed }) => !isUsed);
-    for (const read of this.#reads) read.isUsed = false;
+    this.#drop((read) => read.idleSweeps++ >= (read === newest ? newestSweepsMax : 1));
   }
 
   close(): void {
@@ -181,12 +184,12 @@ export class BatchCache {
     }
     const budget = this.#budget;
     for (const cache of budget.caches) {
-      if (budget.bytes <= cachedBytesMax) break;
+      if (budget.bytes + budget.excerpts.bytes <= cachedBytesMax) break;
       cache.#drop(() => true);
     }
     const costBytes = sizeBytes + batches.length * batchOverheadBytes;
     const firstOffset = Math.min(offset, (batches[0] as CachedBatch).firstOffset);
-    const read = { firstOffset, lastOffset: nextOffset - 1, batches, records, costBytes, isUsed: true };
+    const read = { firstOffset, lastOffset: nextOffset - 1, batches, records, costBytes, idleSweeps: 0 };
     this.#reads.unshift(read);
     let [count, bytes] = [0, 0];
     this.#drop((older) => {

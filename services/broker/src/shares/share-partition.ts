@@ -8,7 +8,7 @@ import type { Client } from '../memory/owners.ts';
 import { itemBytes } from '../memory/sizes.ts';
 import type { Isolation, Partition } from '../replication/partition.ts';
 import type { Watcher } from '../replication/watchers.ts';
-import { Acquisition, type Room } from './acquisition.ts';
+import { Acquisition, type Receiver, type Room } from './acquisition.ts';
 import { BatchCache } from './batch-cache.ts';
 import type { CoordinatorLinks } from './coordinator-links.ts';
 import type { KeyOrder } from './core/key-order.ts';
@@ -16,6 +16,7 @@ import { type Holder, type Span, sizeOf } from './core/ranges.ts';
 import { changesOnlyLock, notAcquired, type ShareCounters, type ShareError } from './core/share-rules.ts';
 import { type Now, ShareState } from './core/share-state.ts';
 import type { DeadLetterWriter, DeadRange } from './dead-letters/dead-letter-writer.ts';
+import { ExcerptCache } from './excerpts/excerpt-cache.ts';
 import { KeyIndexer, type KeyIndexerOptions } from './keys/key-indexer.ts';
 import { type OffsetReset, reconcileWithLog, resetOffsetOf } from './log-position.ts';
 import { notLeader, StateStore } from './state-store.ts';
@@ -92,6 +93,7 @@ export class SharePartition implements Watcher {
   #settings: ShareSettings;
   #cache: BatchCache;
   #indexer: KeyIndexer | undefined;
+  #excerpts: ExcerptCache | undefined;
   #sweptMs: number;
   #usedMs: number;
   #heldUpUntilMs = 0;
@@ -207,7 +209,7 @@ export class SharePartition implements Watcher {
 
   /** The jobs must be held unless `mayDeliver` is true when they are sent. */
   acquire(
-    holder: Holder & { readonly caller: Client },
+    holder: Receiver & { readonly caller: Client },
     room: Room,
     held: ReadonlySet<number> | undefined,
   ): [Acquisition, Rest] | [] {
@@ -220,11 +222,11 @@ export class SharePartition implements Watcher {
     if (this.#isBlocked(state, now.monotonicMs)) return [];
     this.#admitJobs(state, holder.caller);
     if (state.order) this.#prepareKeys(state, state.order, room);
-    const acquisition = new Acquisition(state, this.#cache, holder, room);
+    const acquisition = new Acquisition(state, this.#cache, state.order && this.#excerpts, holder, room);
     let rest: Rest = 'none';
     if (acquisition.run(now, held)) rest = 'more';
     else if (budget.refusedCount > refusedCount) rest = 'refused';
-    else if (this.#cache.isReading || this.#indexer?.isBusy) rest = 'loading';
+    else if (this.#cache.isReading || this.#indexer?.isBusy || this.#excerpts?.isBusy) rest = 'loading';
     if (state.hasChanges && !this.store.isBusy && this.store.dueMs === undefined) this.wake();
     if (acquisition.acquired.length === 0) return [acquisition, rest];
     const { traffic } = this.partition;
@@ -240,6 +242,13 @@ export class SharePartition implements Watcher {
   renewLease(done?: (hasSucceeded: boolean) => void): void {
     this.store.renewLease(done);
     this.wake();
+  }
+
+  /** Obtains the lease for jobs that the member is about to acquire. */
+  leaseAhead(holder: Holder): void {
+    if (this.state === undefined || !this.hasRecords) return;
+    if (holder.ordersByKey) this.#requestOrder(this.state);
+    if (!this.mayDeliver) this.renewLease();
   }
 
   /** See `ShareState.endHold`. */
@@ -272,6 +281,7 @@ export class SharePartition implements Watcher {
     this.#cache.isScattered = true;
     order.isCompacted = isCompacted(this.partition.log.config);
     this.#indexer ??= new KeyIndexer(this.#options, this.#cache, this.wake);
+    this.#excerpts ??= new ExcerptCache(this.#options, this.wake);
     if (this.#hasRoomFor(order)) this.#indexer.run(state, order, room.records);
   }
 
@@ -306,6 +316,7 @@ export class SharePartition implements Watcher {
     this.state?.close();
     this.state = undefined;
     this.#alarm.close();
+    this.#excerpts?.close();
     this.#cache.close();
     this.partition.highWatermarkWatchers.delete(this);
     this.#count();
@@ -362,7 +373,8 @@ export class SharePartition implements Watcher {
     if (this.state !== undefined && this.#cache.isolation !== this.#isolation) {
       this.#cache.close();
       this.#cache = this.#newCache();
-      this.#indexer = undefined;
+      this.#excerpts?.close();
+      this.#indexer = this.#excerpts = undefined;
     }
     // The holder of an expired suspect can receive the records of its other partitions again.
     if (this.state?.advance(now, this.partition.confirmedStartOffset, this.#recordsIn))
@@ -411,8 +423,9 @@ export class SharePartition implements Watcher {
   #sweep(nowMs: number): void {
     const { state } = this;
     this.#sweptMs = nowMs;
-    this.#cache.sweep();
+    this.#cache.sweep(this.hasRecords);
     this.#indexer?.sweep();
+    this.#excerpts?.sweep((span) => state?.order !== undefined && state.hasUnfinishedIn(span));
     // The room of a backlog that has ended is given up slowly, because the number of running jobs varies.
     this.#admittedBytes -= Math.max(0, this.#admittedBytes - this.#count() - jobBytesMin) / 64;
     if (state !== undefined) state.withholdsNew = false;

@@ -8,8 +8,8 @@ import { itemBytes, sumOf } from '../../memory/sizes.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { Caller } from '../../security/caller.ts';
-import type { Room } from '../../shares/acquisition.ts';
-import type { Holder, Range } from '../../shares/core/ranges.ts';
+import { firstCreditBytes, type Receiver, type Room, workBytesMax } from '../../shares/acquisition.ts';
+import type { Range } from '../../shares/core/ranges.ts';
 import { malformedAcknowledgement, notAcquired, type ShareError } from '../../shares/core/share-rules.ts';
 import { orderRefusal } from '../../shares/keys/refusals.ts';
 import type { PartitionId, ShareLeader } from '../../shares/share-leader.ts';
@@ -27,7 +27,7 @@ export const topicNeeds = [need('read', 'topic')];
 /** Bounds the memory of a session in addition to the size of the cluster. */
 const unknownPartitionsMax = 1_000;
 const topicNameLengthMax = 249;
-/** While the broker cannot start further reads, a session tries this many partitions, whose records may be in memory. */
+/** While the broker refuses further reads, a session tries this many partitions, whose records may be in memory. */
 const refusalsMax = 16;
 /** A session obtains leases ahead for the partitions that it is expected to reach within this time. */
 const leaseAheadMs = 250;
@@ -77,7 +77,7 @@ export function keyOf({ topicId, partition }: PartitionId): string {
  * waiting demand. A partition is either *ready* to be examined, or waits for its turn at its share partition, so the
  * cost of a demand does not depend on the number of partitions.
  */
-export class ShareSession implements Holder, Expiring {
+export class ShareSession implements Receiver, Expiring {
   readonly groupId: string;
   readonly memberId: string;
   readonly isWorker: boolean;
@@ -86,6 +86,7 @@ export class ShareSession implements Holder, Expiring {
   readonly ordersByKey: boolean;
   readonly deadLetterTopic: string | undefined;
   suspect: Range | undefined;
+  creditBytes: number = firstCreditBytes;
   /** The sender of the latest request, whose permissions apply. */
   caller: Caller;
   /** The epoch that the next request in Kafka's protocol must have. */
@@ -341,9 +342,9 @@ export class ShareSession implements Holder, Expiring {
     if (roomBytes === 0) share?.memory.retry(this.#serve);
     const bytes = Math.min(maxBytes, this.#leader.options.responseBytesMax, roomBytes ?? maxBytes);
     const mayAcquire = roomBytes !== 0 && this.#hasBytes(Math.min(demand.minBytes ?? 0, bytes));
-    const { parts, hasMore } = this.#collect(
-      mayAcquire ? { records: maxRecords, bytes, isEmpty: true, refusesSuspect, prefersNew, batchSize } : undefined,
-    );
+    const limits = { records: maxRecords, bytes, workBytes: workBytesMax, batchSize };
+    const room = mayAcquire ? { ...limits, isEmpty: true, refusesSuspect, prefersNew } : undefined;
+    const { parts, hasMore } = this.#collect(room);
     if (parts.some(({ shared }) => shared?.mayDeliver === false)) this.#hold(parts, hasMore, share);
     else if (parts.length > 0 || hasMore || this.#slot === undefined) this.#respond(parts, hasMore);
   };
@@ -356,12 +357,12 @@ export class ShareSession implements Holder, Expiring {
       if (kept.length > 0) this.#respond(kept, hasMore || kept.length < parts.length || this.#ready.size > 0);
       else this.#serveSoon();
     });
-    // A fast member would otherwise wait for the coordinator in each request. At most two leases are wasted for each job.
+    // A fast member would otherwise wait for the coordinator in each request. A job wastes at most two leases.
     const { partsCount, startMs } = this.#sinceHold;
     let left = Math.min(leasesAheadMax, partsCount * Math.min(2, leaseAheadMs / (clock.monotonicMs() - startMs)));
-    for (const { shared } of this.#ready) {
+    for (const { shared, checkCall } of this.#ready) {
       if (!(left-- >= 1)) break;
-      if (shared?.state?.order && shared.hasRecords && !shared.mayDeliver) shared.renewLease();
+      if (checkCall?.hasSucceeded) shared?.leaseAhead(this);
     }
   }
 
@@ -414,7 +415,9 @@ export class ShareSession implements Holder, Expiring {
     const hasTaken = taken !== undefined && taken.acquired.length > 0;
     if (hasTaken) {
       const { records, acquired, sizeBytes } = taken;
-      parts.push({ result: { ...this.resultOf(entry), records, acquired }, sizeBytes, shared });
+      const limit = shared?.state?.order?.concurrency;
+      const keyConcurrency = limit === Infinity ? undefined : limit;
+      parts.push({ result: { ...this.resultOf(entry), records, acquired, keyConcurrency }, sizeBytes, shared });
     } else if (rest === 'more') return rest;
     entry.isLoading = rest === 'loading';
     this.#ready.delete(entry);

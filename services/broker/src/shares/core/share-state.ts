@@ -261,6 +261,18 @@ export class ShareState {
     return lists.available.offsetsCount + lists.suspect.offsetsCount + handedOver + newCount;
   }
 
+  hasUnfinishedIn(span: Span): boolean {
+    const undelivered = Math.min(this.order?.waiting.next(span.firstOffset) ?? Infinity, this.#nextOffset);
+    return undelivered <= span.lastOffset || this.#all.overlapping(span).length > 0;
+  }
+
+  /** The part of the jobs with a turn that lie in this span. Their keys are likely to have their next jobs there. */
+  turnsShareOf(span: Span): number {
+    const inSpan = [...(this.order?.ready.runsIn(span) ?? []), ...this.#all.overlapping(span)];
+    const count = inSpan.reduce((sum, run) => sum + sizeOf(run), 0);
+    return count / Math.max(1, count, (this.order?.turnsCount ?? 0) - this.#lists.delayed.offsetsCount);
+  }
+
   /** The undelivered jobs that have a turn. Unlike new records, they free memory and may precede requeued jobs. */
   get #ready(): OffsetSet | undefined {
     return this.order?.ready.size && this.limit === undefined && !this.deadJobs.isBehind ? this.order.ready : undefined;
@@ -316,7 +328,7 @@ export class ShareState {
     }
     this.#counters.acquired += sizeOf(offer);
     const deliveryCount = history.deliveryCount + (isExhausted ? 0 : 1);
-    const isLast = isSuspect && isLastDelivery(history, this.#rules);
+    const isLast = isSuspect ? isLastDelivery(history, this.#rules) : undefined;
     return {
       firstOffset,
       lastOffset,

@@ -258,9 +258,15 @@ export interface SharePartitionResult {
   errorMessage: string;
   leaderId: number;
   leaderEpoch: number;
-  /** Complete batches in ascending order, which may also contain records that were not acquired. */
+  /**
+   * Complete batches in ascending order, which may also contain records that were not acquired. With ordered keys, the
+   * leader may encode the acquired records of several batches as a new one. A member must not name that one as held,
+   * and can recognize it, because all its records are acquired.
+   */
   records: Uint8Array[];
   acquired: AcquiredRecords[];
+  /** The limit for the running jobs of a key, if the partition has one. Release 0.8.0 does not report it. */
+  keyConcurrency?: number | undefined;
 }
 
 export interface AcquiredRecords {
@@ -2160,6 +2166,7 @@ function createBaseSharePartitionResult(): SharePartitionResult {
     leaderEpoch: 0,
     records: [],
     acquired: [],
+    keyConcurrency: undefined,
   };
 }
 
@@ -2188,6 +2195,9 @@ export const SharePartitionResult: MessageFns<SharePartitionResult> = {
     }
     for (const v of message.acquired) {
       AcquiredRecords.encode(v!, writer.uint32(66).fork()).join();
+    }
+    if (message.keyConcurrency !== undefined) {
+      writer.uint32(72).int32(message.keyConcurrency);
     }
     return writer;
   },
@@ -2267,6 +2277,14 @@ export const SharePartitionResult: MessageFns<SharePartitionResult> = {
             }
 
             message.acquired.push(AcquiredRecords.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.keyConcurrency = reader.int32();
             continue;
           }
         }
