@@ -32,12 +32,9 @@ const noHeader = { lastOffset: -1, crc: -1, timestampType: 'CreateTime', partiti
 /** Decodes the deliveries of one session, and keeps the batches from which further records are likely to come. */
 export class HeldBatches {
   readonly #checkCrcs: boolean;
-  readonly #isScattered: boolean;
   #batches: Batch[] = [];
 
-  /** With ordered keys, the records of a batch arrive in any order, and between those of many other batches. */
-  constructor(checkCrcs: boolean, isScattered = false) {
-    this.#isScattered = isScattered;
+  constructor(checkCrcs: boolean) {
     this.#checkCrcs = checkCrcs;
   }
 
@@ -50,8 +47,11 @@ export class HeldBatches {
     this.#batches = this.#batches.filter((batch) => !isOf(batch, partition));
   }
 
-  /** Returns the acquired records, and the acquired offsets that have no record. */
-  read(topic: string, result: shares.SharePartitionResult, named: readonly Batch[]): Acquired {
+  /**
+   * Returns the acquired records, and the acquired offsets that have no record. With ordered keys, the records of a
+   * batch are scattered: they arrive in any order, and between those of other batches.
+   */
+  read(topic: string, result: shares.SharePartitionResult, named: readonly Batch[], isScattered = false): Acquired {
     const place = { topic, partition: result.partition };
     const held = named.filter((batch) => isOf(batch, result));
     const batches = [...result.records.flatMap((bytes) => this.#split(bytes, result, held)), ...held];
@@ -76,14 +76,14 @@ export class HeldBatches {
         const undecodable = content ? undefined : errorOf(record, batch);
         acquired.records.push({ record, delivery, undecodable, original: content && batch.original });
         used.delete(batch);
-        const hasMore = this.#isScattered
+        const hasMore = isScattered
           ? (batch.takenCount ?? 0) < batch.records.size && covers(batch, offset)
           : covers(batch, offset + 1);
-        if (hasMore && (this.#isScattered || offset === delivery.lastOffset)) used.add(batch);
+        if (hasMore && (isScattered || offset === delivery.lastOffset)) used.add(batch);
       }
     }
     this.forget(result);
-    const kept = [...used].slice(this.#isScattered ? 0 : -batchesPerPartition);
+    const kept = [...used].slice(isScattered ? 0 : -batchesPerPartition);
     this.#batches = [...this.#batches, ...kept].slice(-batchesMax);
     return acquired;
   }

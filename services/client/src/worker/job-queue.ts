@@ -6,6 +6,7 @@ import { CrashIsolation, type Neighbour } from './crash-isolation.ts';
 import type { Job } from './job.ts';
 import type { OutageDetector } from './outage-detector.ts';
 import type { RateLimit } from './rate-limit.ts';
+import type { RunningKeys } from './running-keys.ts';
 import type { StallLimit } from './stall-limit.ts';
 import type { SupersededJobs } from './superseded-jobs.ts';
 
@@ -18,6 +19,7 @@ const aheadMin = 16;
 
 interface QueueParts {
   readonly cluster: Cluster;
+  readonly keys: RunningKeys;
   readonly stallLimit: StallLimit;
   readonly rateLimit: RateLimit | undefined;
   readonly outages: OutageDetector | undefined;
@@ -154,7 +156,8 @@ export class JobQueue implements Neighbour {
   }
 
   #start(job: Job, isAlone: boolean, startMs: number): void {
-    const { cluster, rateLimit, outages, superseded, run, wake } = this.#parts;
+    const { cluster, keys, rateLimit, outages, superseded, run, wake } = this.#parts;
+    if (keys.postpones(job)) return;
     // A job that has already run keeps its retries and its dead letter.
     if (job.delivery.deliveryCount === 1 && !job.hasStarted && !isAlone && superseded?.skips(job.record)) {
       this.skippedCount++;

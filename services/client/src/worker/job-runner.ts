@@ -9,10 +9,12 @@ import { DeliveryLimitError, JobTimeoutError, type KafkaError, UnrecoverableErro
 import { Attempt, type Failure, JobContext } from './attempt.ts';
 import { FailedJobs, type FailedJobsParts } from './failed-jobs.ts';
 import type { Job } from './job.ts';
+import type { RunningKeys } from './running-keys.ts';
 import { defaultJobTimeoutMs } from './worker-options.ts';
 
 export interface JobRunnerParts<K, V> extends FailedJobsParts<K, V> {
   readonly handler: RecordHandler<K, V>;
+  readonly keys: RunningKeys;
 }
 
 /** The attempt whose handler has made the current call. */
@@ -39,7 +41,7 @@ export class JobRunner<K, V> {
 
   /** Resolves when the handler has ended or timed out. */
   run(job: Job, isAlone: boolean): Promise<void> {
-    const { cluster, options, outages } = this.#parts;
+    const { cluster, options, outages, keys } = this.#parts;
     const { jobTimeoutMs = defaultJobTimeoutMs } = options;
     const serial = outages?.onStart() ?? 0;
     job.start();
@@ -48,6 +50,8 @@ export class JobRunner<K, V> {
         if (!this.#isRunning(attempt)) return;
         this.#attempts.delete(job);
         timer.cancel();
+        // The handler will not be called, so nothing remains that a successor could overlap.
+        if (!attempt.isDeserialized) keys.delete(job);
         // A handler may also return because its signal has aborted, which says nothing about its dependencies.
         if (failure === undefined && !job.isEnded) outages?.onSuccess(`${job}`, serial);
         if (failure === undefined) job.acknowledge(ackTypes.accept);
@@ -60,10 +64,15 @@ export class JobRunner<K, V> {
         const message = `${job} has exceeded its jobTimeoutMs of ${formatMs(jobTimeoutMs)}`;
         attempt.abort(new JobTimeoutError(message, job.origin));
       });
-      const fail = (error: unknown): void => end({ error, isFinal: error instanceof UnrecoverableError });
+      const onReturned = (failure?: Failure): void => {
+        keys.delete(job);
+        end(failure);
+      };
+      const fail = (error: unknown): void => onReturned({ error, isFinal: error instanceof UnrecoverableError });
       this.#attempts.set(job, attempt);
+      keys.add(job);
       if (this.#isAborted) attempt.abort(undefined);
-      else this.#inContext(() => this.#call(attempt, isAlone)).then(end, fail);
+      else this.#inContext(() => this.#call(attempt, isAlone)).then(onReturned, fail);
     });
   }
 

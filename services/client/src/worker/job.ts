@@ -46,14 +46,21 @@ export class Job {
   /** Set unless the record is undecodable. */
   readonly original: OriginalBatch | undefined;
   readonly holder: LockHolder;
+  /** Set if the partition limits the running jobs of this key. `name` includes the partition. */
+  readonly turn: { readonly name: string; readonly limit: number } | undefined;
   /** The monotonic time of the acquisition, or of the request for the last confirmed renewal. */
   lockedMs: number;
   #phase: JobPhase = 'waiting';
   #acknowledgement: Pick<shares.ShareAcknowledgement, 'type' | 'delayMs'> | undefined;
   #hasStarted = false;
 
-  constructor({ record, delivery, undecodable, original }: AcquiredRecord, holder: LockHolder, lockedMs: number) {
-    const { topic, partition, offset, timestamp, timestampType, leaderEpoch } = record;
+  constructor(acquired: AcquiredRecord, holder: LockHolder, lockedMs: number, keyConcurrency?: number) {
+    const { record, delivery, undecodable, original } = acquired;
+    const { topic, partition, offset, timestamp, timestampType, leaderEpoch, key } = record;
+    const isLimited = keyConcurrency !== undefined && key !== null && !delivery.isExhausted;
+    this.turn = isLimited
+      ? { name: `${topic} ${partition} ${key.toString('latin1')}`, limit: keyConcurrency }
+      : undefined;
     this.record = record;
     this.origin = { topic, partition, offset, timestamp, timestampType, leaderEpoch };
     this.offset = Number(offset);

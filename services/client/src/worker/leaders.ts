@@ -34,8 +34,9 @@ export class Leaders {
       else this.#parts.onError(error);
       metadata.requestRefresh();
     }
+    const byId = new Map([...topics.values()].map((info) => [info.topicId, info]));
     for (const { topicId, partitions } of assignment) {
-      const info = [...topics.values()].find((one) => one.topicId === topicId);
+      const info = byId.get(topicId);
       for (const partition of partitions) {
         const leaderId = info?.partitions[partition]?.leaderId ?? -1;
         if (!brokers.has(leaderId)) metadata.requestRefresh();

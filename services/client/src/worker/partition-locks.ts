@@ -33,6 +33,7 @@ export class PartitionLocks implements LockHolder {
   readonly place: SharedPartition;
   isExtended = false;
   readonly #events: LockEvents;
+  readonly #active: Set<PartitionLocks>;
   /** The latest delivery of each record. An earlier one can only be `sent` or `ended`. */
   readonly #byOffset = new Map<number, Job>();
   readonly #renewing = new Set<Job>();
@@ -40,8 +41,10 @@ export class PartitionLocks implements LockHolder {
   /** Renewals, isolations, gaps and repetitions, each of which needs a request of its own. */
   readonly #separate: (() => Acknowledgements)[] = [];
 
-  constructor(place: SharedPartition, events: LockEvents) {
+  /** The partition adds itself to `active` whenever it ceases to be empty. */
+  constructor(place: SharedPartition, events: LockEvents, active = new Set<PartitionLocks>()) {
     this.place = place;
+    this.#active = active;
     this.#events = events;
   }
 
@@ -49,8 +52,9 @@ export class PartitionLocks implements LockHolder {
     return this.#byOffset.size + this.#separate.length === 0;
   }
 
-  add(record: AcquiredRecord, nowMs: number): Job {
-    const job = new Job(record, this, nowMs);
+  add(record: AcquiredRecord, nowMs: number, keyConcurrency?: number): Job {
+    const job = new Job(record, this, nowMs, keyConcurrency);
+    this.#active.add(this);
     const earlier = this.#byOffset.get(job.offset);
     if (earlier !== undefined && earlier.phase !== 'sent') this.#lose(earlier, 'the record was delivered again');
     this.#byOffset.set(job.offset, job);
@@ -58,7 +62,7 @@ export class PartitionLocks implements LockHolder {
   }
 
   addGaps(ranges: shares.ShareAcknowledgement[]): void {
-    if (ranges.length > 0) this.#separate.push(() => ({ ...this.#request([], () => {}), ranges }));
+    if (ranges.length > 0) this.#queue(() => ({ ...this.#request([], () => {}), ranges }));
   }
 
   onAcknowledged(job: Job): void {
@@ -72,7 +76,7 @@ export class PartitionLocks implements LockHolder {
         if (error !== undefined && job.phase !== 'sent') this.#lose(job, error.message, error);
         resolve();
       };
-      this.#separate.push(() => this.#request(job.phase === 'running' ? [job] : [], onResult, ackTypes.isolate));
+      this.#queue(() => this.#request(job.phase === 'running' ? [job] : [], onResult, ackTypes.isolate));
       this.#events.wake();
     });
   }
@@ -89,7 +93,7 @@ export class PartitionLocks implements LockHolder {
   renew(beforeMs = Number.POSITIVE_INFINITY): void {
     const due = [...this.#byOffset.values()].filter((job) => job.lockedMs <= beforeMs && !this.#renewing.has(job));
     for (const job of due) this.#renewing.add(job);
-    if (due.length > 0) this.#separate.push(() => this.#renewals(due));
+    if (due.length > 0) this.#queue(() => this.#renewals(due));
   }
 
   /** Returns the acknowledgements for the next request. */
@@ -105,6 +109,11 @@ export class PartitionLocks implements LockHolder {
     for (const job of this.#byOffset.values()) this.#lose(job, cause.message, cause);
   }
 
+  #queue(request: () => Acknowledgements): void {
+    this.#separate.push(request);
+    this.#active.add(this);
+  }
+
   #renewals(candidates: readonly Job[]): Acknowledgements {
     const jobs = candidates.filter((job) => !job.isEnded && job.acknowledgement === undefined);
     const onResult = (error: KafkaError | undefined, sentMs: number): void => {
@@ -114,7 +123,7 @@ export class PartitionLocks implements LockHolder {
         if (error === undefined) {
           job.lockedMs = sentMs;
           this.#renewing.delete(job);
-        } else if (this.#mayStillHold(job, jobs, error)) this.#separate.push(() => this.#renewals([job]));
+        } else if (this.#mayStillHold(job, jobs, error)) this.#queue(() => this.#renewals([job]));
         else this.#lose(job, error.message, error);
       }
     };
@@ -129,7 +138,7 @@ export class PartitionLocks implements LockHolder {
         if (error === undefined) this.#end(job, outcomeOf(job));
         else if (this.#mayStillHold(job, jobs, error)) {
           job.moveTo('acknowledged');
-          this.#separate.push(() => this.#finals([job]));
+          this.#queue(() => this.#finals([job]));
         } else this.#lose(job, error.message, error);
       }
     });

@@ -57,6 +57,8 @@ export class ShareSession {
   readonly #batches: HeldBatches;
   /** Also contains partitions that have left the session, because their locks remain. */
   readonly #locks = new Map<string, PartitionLocks>();
+  /** The partitions that have locks or acknowledgements, so that idle ones cost nothing. */
+  readonly #active = new Set<PartitionLocks>();
   readonly #demands = new Map<number, Pending & Demand & { readonly held: HeldBatches['list'] }>();
   readonly #acks = new Map<number, Pending & { readonly partitions: readonly Acknowledgements[] }>();
   #wanted = new Map<string, SharedPartition>();
@@ -76,7 +78,7 @@ export class ShareSession {
     this.#brokerId = broker.id;
     this.#parts = parts;
     this.#createdMs = parts.cluster.nowMs();
-    this.#batches = new HeldBatches(parts.config['check.crcs'], parts.start.ordersByKey);
+    this.#batches = new HeldBatches(parts.config['check.crcs']);
     this.#link = parts.cluster.connections.dedicatedLink(broker);
     this.#stream = new BrokerStream({ brokerId: broker.id, link: this.#link }, shareMethods.shareFetch, {
       onResponse: (response) => this.#onResponse(response),
@@ -118,7 +120,7 @@ export class ShareSession {
   assign(partitions: readonly SharedPartition[]): void {
     this.#wanted = new Map(partitions.map((one) => [keyOf(one), one]));
     for (const [key, one] of this.#wanted) {
-      if (!this.#locks.has(key)) this.#locks.set(key, new PartitionLocks(one, this.#parts));
+      if (!this.#locks.has(key)) this.#locks.set(key, new PartitionLocks(one, this.#parts, this.#active));
       if (!this.#added.has(key)) this.hasMore = true;
     }
     for (const key of this.#added.keys()) if (!this.#wanted.has(key)) this.#onLeft(key);
@@ -134,7 +136,7 @@ export class ShareSession {
     let isSent = this.#sendOne(isWithdrawn ? { maxRecords: 0, maxWaitMs: 0, refusesSuspect: true } : demand);
     while (isSent) isSent = this.#sendOne(undefined);
     if (!isUnused || this.hasDemand || this.#acks.size > 0) return;
-    if (![...this.#locks.values()].every((locks) => locks.isEmpty)) return;
+    if (![...this.#active].every((locks) => locks.isEmpty)) return;
     this.#ending = { sentMs: this.#parts.cluster.nowMs(), lateMs: 0 };
     this.#stream.end();
   }
@@ -142,7 +144,7 @@ export class ShareSession {
   /** Checks the locks and the open requests. */
   tick(elapsedMs: number): void {
     const { cluster, config } = this.#parts;
-    for (const locks of this.#locks.values()) locks.check(cluster.nowMs(), this.#lockDurationMs);
+    for (const locks of this.#active) locks.check(cluster.nowMs(), this.#lockDurationMs);
     if (this.#stream.throttle !== undefined) return;
     const earnedMs = (this.#stream.receivedBytes - this.#seenBytes) * earnedMsPerByte;
     this.#seenBytes = this.#stream.receivedBytes;
@@ -188,8 +190,9 @@ export class ShareSession {
     const partitions: Acknowledgements[] = [];
     // Kafka's protocol has one request in flight, so later acknowledgements are collected for a single request.
     const isBlocked = this.#acks.size > 0 && cluster.connections.protocol === 'kafka';
-    for (const locks of isBlocked ? [] : this.#locks.values()) {
+    for (const locks of isBlocked ? [] : this.#active) {
       const taken = locks.take();
+      if (locks.isEmpty) this.#active.delete(locks);
       if (taken !== undefined) partitions.push(taken);
       this.#unconfirmedCount += taken?.recordsCount ?? 0;
     }
@@ -252,8 +255,9 @@ export class ShareSession {
       const locks = this.#locks.get(key);
       if (locks === undefined) continue;
       locks.isExtended = revision >= sessionRevision;
-      const { records, gaps } = this.#batches.read(locks.place.topic, result, held);
-      for (const record of records) jobs.push(locks.add(record, nowMs));
+      const keyConcurrency = result.keyConcurrency ?? (start.ordersByKey ? 1 : undefined);
+      const { records, gaps } = this.#batches.read(locks.place.topic, result, held, keyConcurrency !== undefined);
+      for (const record of records) jobs.push(locks.add(record, nowMs, keyConcurrency));
       locks.addGaps(gaps);
       const error = this.#errorOf(result, locks.place);
       if (error === undefined) continue;

@@ -17,6 +17,7 @@ import { isOrderRefusal, unorderedError } from './key-order.ts';
 import { Leaders } from './leaders.ts';
 import { OutageDetector } from './outage-detector.ts';
 import { RateLimit } from './rate-limit.ts';
+import { RunningKeys } from './running-keys.ts';
 import { ShareMembership } from './share-membership.ts';
 import { sessionRevision } from './share-session.ts';
 import { StallLimit } from './stall-limit.ts';
@@ -39,7 +40,7 @@ export interface WorkerHealth {
   readonly error: KafkaError | undefined;
 }
 
-interface WorkerParts<K, V> extends Omit<JobRunnerParts<K, V>, 'outages' | 'deliveryLimit' | 'requeue'> {
+interface WorkerParts<K, V> extends Omit<JobRunnerParts<K, V>, 'outages' | 'deliveryLimit' | 'requeue' | 'keys'> {
   readonly config: ConsumerConfig;
   /** The producers of dead letters. */
   readonly producers: readonly { close(options: CloseOptions): Promise<void> }[];
@@ -111,14 +112,13 @@ export class Worker<K = Buffer, V = Buffer> {
     this.#tickedMs = cluster.nowMs();
     this.#alarm = new Alarm(cluster.runtime.clock, cluster.runtime.timers, wake);
     this.#stallLimit = new StallLimit(concurrency);
-    this.#runner = new JobRunner({ ...parts, outages, deliveryLimit, requeue: (job) => this.#queue.add([job], false) });
+    const common = { cluster, outages, deliveryLimit, keys: new RunningKeys(cluster) };
+    this.#runner = new JobRunner({ ...parts, ...common, requeue: (job) => this.#queue.add([job], false) });
     this.#queue = new JobQueue({
-      cluster,
+      ...common,
       stallLimit: this.#stallLimit,
       rateLimit: options.rateLimit && new RateLimit(options.rateLimit),
-      outages,
       superseded: options.skipSuperseded ? new SupersededJobs(cluster.runtime.clock) : undefined,
-      deliveryLimit,
       wake,
       run: (job, isAlone) => this.#runner.run(job, isAlone),
     });
