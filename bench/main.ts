@@ -33,6 +33,7 @@ import { benchMetrics } from './workloads/metrics.ts';
 import { benchNodeClients } from './workloads/node-clients.ts';
 import { benchOrderedJobs } from './workloads/ordered-jobs.ts';
 import { benchManyPartitions } from './workloads/partitions.ts';
+import { benchQueueShapes } from './workloads/queue-shapes.ts';
 import { benchQuotas } from './workloads/quotas.ts';
 import { benchRebalance } from './workloads/rebalance.ts';
 import { benchRecovery } from './workloads/recovery.ts';
@@ -143,6 +144,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   bullmq: () => benchBesideBullMq(loadOptions),
   schedules: () => benchSchedules(loadOptions),
   'ordered-jobs': () => benchOrderedJobs(loadOptions),
+  'queue-shapes': () => benchQueueShapes(loadOptions),
   workers: () => benchWorkers(loadOptions),
   'dead-jobs': () => benchDeadJobs(loadOptions),
   'backlog-memory': () => benchBacklogMemory(loadOptions),

@@ -60,14 +60,14 @@ export class Meter {
 }
 
 /** Runs the measurements in turn, so that a slow minute of the machine affects all of them. Returns their medians. */
-export async function mediansOf<Name extends string>(
+export async function mediansOf<Name extends string, Result extends Record<keyof Result, number>>(
   runs: number,
-  measurements: Record<Name, () => Promise<Reading>>,
-): Promise<Record<Name, Reading>> {
-  const readings = new Map(Object.keys(measurements).map((name) => [name as Name, [] as Reading[]]));
+  measurements: Record<Name, () => Promise<Result>>,
+): Promise<Record<Name, Result>> {
+  const readings = new Map(Object.keys(measurements).map((name) => [name as Name, [] as Result[]]));
   for (let run = 0; run < runs; run++) for (const [name, list] of readings) list.push(await measurements[name]());
   const medians = [...readings].map(([name, list]) => {
-    const keys = Object.keys(list[0] ?? {}) as (keyof Reading)[];
+    const keys = Object.keys(list[0] ?? {}) as (keyof Result)[];
     return [name, Object.fromEntries(keys.map((key) => [key, median(list.map((reading) => reading[key]))]))];
   });
   return Object.fromEntries(medians);

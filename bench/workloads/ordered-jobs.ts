@@ -7,7 +7,7 @@ import { type KeyOf, type Work, work } from '../queues/sdk-jobs.ts';
 import { atLeast, type Figure } from '../report.ts';
 import { startNaru } from '../systems.ts';
 import type { LoadOptions } from './load.ts';
-import { benchBacklogMemory, benchBesideBullMq, createQueue } from './workers.ts';
+import { benchBacklogMemory, benchBesideBaseline, benchBesideBullMq, createQueue } from './workers.ts';
 
 function randomKeys(count: number): () => string {
   const random = new SeededRandom('keys');
@@ -15,6 +15,7 @@ function randomKeys(count: number): () => string {
 }
 
 export async function benchOrderedJobs(options: LoadOptions): Promise<Figure[]> {
+  if (options.baseline !== undefined) return benchBesideBaseline(options, options.baseline, randomKeys(1_000));
   const replicated = await benchDistributions(options);
   const [rate] = await benchBesideBullMq(options, randomKeys(10_000));
   const memory = await benchBacklogMemory(options, randomKeys(10_000));

@@ -13,15 +13,15 @@ import { type System, startNaru } from '../systems.ts';
 import { memoryTolerance, peakMebibytesOf } from '../usage.ts';
 import type { LoadOptions } from './load.ts';
 
-type Target = Pick<System, 'bootstrapServers' | 'pids'>;
+export type Target = Pick<System, 'bootstrapServers' | 'pids'>;
 
 const topic = 'jobs';
 const concurrency = 100;
 const ordered = { orderBy: 'key' } as const;
 const heldMs = 20_000;
-const variables = { KAFKA_LISTENERS: 'PLAINTEXT://127.0.0.1:0' };
+export const serverVariables = { KAFKA_LISTENERS: 'PLAINTEXT://127.0.0.1:0' };
 
-async function targetOf(server: Server): Promise<Target> {
+export async function targetOf(server: Server): Promise<Target> {
   return { bootstrapServers: await server.ready(), pids: [server.program.child.pid as number] };
 }
 
@@ -45,7 +45,7 @@ export async function benchBesideBullMq({ scale, runs }: LoadOptions, keyOf?: Ke
     return [];
   }
   await using bullMq = started;
-  await using server = new Server(variables);
+  await using server = new Server(serverVariables);
   const [target, jobs] = [await targetOf(server), Math.ceil(20_000 * scale)];
   await createQueue(target, jobs, 1, topic, keyOf);
   const measurements = {
@@ -72,15 +72,16 @@ function compared(own: Reading, other: Reading, otherName: string, ofRate: Pick<
 }
 
 /** Each checkout runs its own worker on its own cluster. */
-async function benchBesideBaseline({ scale, runs, overrides }: LoadOptions, checkout: string): Promise<Figure[]> {
+export async function benchBesideBaseline(options: LoadOptions, checkout: string, keyOf?: KeyOf): Promise<Figure[]> {
+  const { scale, runs, overrides } = options;
   const sdk = await import(resolve(checkout, 'services/client/src/index.ts'));
   await using system = await startNaru({ settings: overrides });
   await using baseline = await startNaru({ checkout });
   const jobs = Math.ceil(100_000 * scale);
-  for (const target of [system, baseline]) await createQueue(target, jobs, 3);
+  for (const target of [system, baseline]) await createQueue(target, jobs, 3, topic, keyOf);
   const measurements = {
-    own: () => work(system, { topic, jobs, concurrency }),
-    other: () => work(baseline, { topic, jobs, concurrency, sdk }),
+    own: () => work(system, { topic, jobs, concurrency, ...(keyOf && ordered) }),
+    other: () => work(baseline, { topic, jobs, concurrency, sdk, ...(keyOf && ordered) }),
   };
   await mediansOf(2, measurements);
   const { own, other } = await mediansOf(runs, measurements);
@@ -126,7 +127,7 @@ export async function benchBacklogMemory({ scale }: LoadOptions, keyOf?: KeyOf):
   const figures: Figure[] = [];
   const jobs = Math.ceil(500_000 * scale);
   for (const backlog of [2 * jobs, 20 * jobs]) {
-    await using server = new Server(variables);
+    await using server = new Server(serverVariables);
     await createQueue(await targetOf(server), backlog, 1, topic, keyOf);
     // The memory that the writes have needed must not count.
     await server.program.stop();

@@ -1,0 +1,80 @@
+// What the order of keys costs in queues of awkward shapes, beside the same queues without order.
+import { setTimeout as delay } from 'node:timers/promises';
+import { Client, type ProducerOptions } from '@naru/client';
+import { SeededRandom } from '@naru/runtime/simulated';
+import { Server } from '../../tests/harness/server.ts';
+import { createTopic } from '../../tests/harness/topics.ts';
+import { mediansOf } from '../queues/meter.ts';
+import { addJobs, type Work, work } from '../queues/sdk-jobs.ts';
+import { atMost, type Figure } from '../report.ts';
+import { costOf } from '../usage.ts';
+import type { LoadOptions } from './load.ts';
+import { serverVariables, type Target, targetOf } from './workers.ts';
+
+const ordered = { orderBy: 'key' } as const;
+
+export async function benchQueueShapes(options: LoadOptions): Promise<Figure[]> {
+  await using server = new Server(serverVariables);
+  const target = await targetOf(server);
+  await using client = new Client({ bootstrapServers: target.bootstrapServers, logger: false });
+  return [...(await benchLayouts(options, target, client)), ...(await benchWidth(options, target, client))];
+}
+
+async function benchWidth({ scale, runs }: LoadOptions, target: Target, client: Client): Promise<Figure[]> {
+  const partitions = Math.ceil(2_000 * scale);
+  await createTopic(client, { name: 'wide', partitions, replicationFactor: 1 });
+  await createTopic(client, { name: 'other', partitions: 1, replicationFactor: 1 });
+  await addJobs(client, 'wide', 2 * partitions, partitions, String);
+  await using producer = client.producer({ lingerMs: 0 });
+  const run = (own?: Partial<Work>) => async (): Promise<Record<'cpuSeconds' | 'longestMs', number>> => {
+    let [isWorking, longestMs] = [true, 0];
+    const write = async (): Promise<void> => {
+      for (; isWorking; await delay(10)) {
+        const sinceMs = performance.now();
+        await producer.send({ topic: 'other', value: 'x' });
+        longestMs = Math.max(longestMs, performance.now() - sinceMs);
+      }
+    };
+    const drain = (): Promise<unknown> =>
+      work(target, { topic: 'wide', jobs: 2 * partitions, concurrency: 10, ...own }).finally(() => {
+        isWorking = false;
+      });
+    const { cpuSeconds } = await costOf(target.pids, () => Promise.all([write(), drain()]));
+    return { cpuSeconds, longestMs };
+  };
+  const measurements = { control: run(), own: run(ordered) };
+  await mediansOf(1, measurements);
+  const { control, own } = await mediansOf(runs, measurements);
+  return [
+    compared("Server's CPU time for two jobs in each of 2,000 partitions", 's', own.cpuSeconds, control.cpuSeconds, 2),
+    compared('Longest write to another topic meanwhile', 'ms', own.longestMs, control.longestMs, 2),
+  ];
+}
+
+async function benchLayouts({ scale }: LoadOptions, target: Target, client: Client): Promise<Figure[]> {
+  const jobs = Math.ceil(20_000 * scale);
+  const random = new SeededRandom('jobs');
+  const inRunsOf = (length: number) => (index: number) => Math.floor(index / length);
+  const layouts: [string, (index: number) => number, ProducerOptions<string, string>][] = [
+    ['100 keys, one after another', inRunsOf(200), {}],
+    ['the same with gzip', inRunsOf(200), { compressionType: 'gzip' }],
+    ['a batch of 100 kB for each of 40 keys', inRunsOf(500), { batchSize: 106_000 }],
+    ['1,000 skewed keys', () => Math.floor(1_000 ** random.nextFloat()), {}],
+  ];
+  const figures: Figure[] = [];
+  for (const [i, [name, keyOf, options]] of layouts.entries()) {
+    const topic = `layout-${i}`;
+    const newValue = (): string => JSON.stringify(`${random.nextFloat()} ${random.nextFloat()}`.padEnd(198, ' text'));
+    await createTopic(client, { name: topic, partitions: 1, replicationFactor: 1 });
+    await using producer = client.producer({ batchSize: 16_384, ...options });
+    await producer.sendMany(Array.from({ length: jobs }, (_, j) => ({ topic, key: `${keyOf(j)}`, value: newValue() })));
+    const control = await work(target, { topic, jobs, concurrency: 50 });
+    const own = await work(target, { topic, jobs, concurrency: 50, ...ordered });
+    figures.push(compared(`Bytes downloaded per job: ${name}`, 'B', own.bytes, control.bytes, 3));
+  }
+  return figures;
+}
+
+function compared(name: string, unit: string, value: number, control: number, ratioMax: number): Figure {
+  return { name, unit, value, limit: { name: 'without order', value: control }, aim: atMost(ratioMax, 'limit') };
+}
