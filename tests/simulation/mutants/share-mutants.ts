@@ -9,6 +9,8 @@ const progress = 'services/broker/src/groups/share/progress.ts';
 const runner = 'services/client/src/worker/job-runner.ts';
 const model = `${shares}core/share-state.property.test.ts`;
 const orderModel = `${shares}core/key-order.property.test.ts`;
+const costs = 'tests/simulation/queues/costs.test.ts';
+const session = 'services/broker/src/requests/shares/share-session.ts';
 const races = 'tests/simulation/queues/races.test.ts';
 
 /** Wrong rules of share groups. */
@@ -266,6 +268,62 @@ export const shareMutants: readonly Mutant[] = [
     file: state,
     line: 'this.#isOrdered = head.isOrdered ?? false;',
     wrong: 'this.#isOrdered = false;',
+    guard: 'Q9',
+    test: 'tests/simulation/sdk/worker-order.test.ts',
+  },
+  {
+    name: 'keep-a-silent-partition-ready',
+    file: session,
+    line: "if (hasTaken || rest === 'refused') this.#ready.add(entry);",
+    wrong: 'if (shared) this.#ready.add(entry);',
+    guard: 'Q7',
+    test: costs,
+  },
+  {
+    name: 'let-the-lock-of-a-held-job-run',
+    file: 'services/broker/src/requests/shares/held-delivery.ts',
+    line: 'shared?.state?.hold(result.acquired);',
+    wrong: '',
+    guard: 'Q3, Q9',
+    test: races,
+  },
+  {
+    name: 'count-the-delivery-of-a-held-job',
+    file: session,
+    line: 'this.#withdraw();',
+    wrong: '',
+    guard: 'Q4, Q9',
+    test: races,
+  },
+  {
+    name: 'obtain-no-leases-ahead',
+    file: session,
+    line: 'if (checkCall?.hasSucceeded) shared?.leaseAhead(this);',
+    wrong: '',
+    guard: 'Q7',
+    test: costs,
+  },
+  {
+    name: 'cut-across-a-held-batch',
+    file: `${shares}acquisition.ts`,
+    line: 'if (isWhole || this.#cut?.accepts(excerpt) === false) this.#endCut();',
+    wrong: 'if (this.#cut?.accepts(excerpt) === false) this.#endCut();',
+    guard: 'Q1',
+    test: races,
+  },
+  {
+    name: 'cut-a-damaged-batch',
+    file: `${shares}excerpts/read-excerpt.ts`,
+    line: "if (computeBatchCrc(batch, 0, batch.length) !== header.crc) throw new RecordError('corrupt', 'wrong checksum');",
+    wrong: '',
+    guard: 'Q1',
+    test: `${shares}excerpts/excerpts.test.ts`,
+  },
+  {
+    name: 'overlap-a-handler-without-a-lock',
+    file: 'services/client/src/worker/job-queue.ts',
+    line: 'if (keys.postpones(job)) return;',
+    wrong: '',
     guard: 'Q9',
     test: 'tests/simulation/sdk/worker-order.test.ts',
   },

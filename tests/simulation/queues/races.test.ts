@@ -1,8 +1,10 @@
 // Orders of events that the random runs with a share group rarely produce.
 import { Client } from '@naru/client';
+import { batchesOf, decodeRecords, encodeBatch } from '@naru/record';
 import { expect, test } from 'vitest';
 import {
   configure,
+  KafkaMember,
   leaderId,
   startGroup,
   streamMember,
@@ -167,4 +169,56 @@ test('Q9: a replaced leader delivers nothing once its successor has begun', asyn
   expect(await stale.acknowledge(0, 0, accept)).toBe('NONE');
   expect(await (await streamMember('b')).take(1, { maxWaitMs: 1_000 })).toBe('1');
   expect(await stale.take(1)).toBe('NOT_LEADER_OR_FOLLOWER');
+});
+
+test('Q9: jobs that wait for a lease use neither a delivery nor the time of their lock', async () => {
+  await startGroup({ 'group.share.record.lock.duration.ms': 2_000 });
+  await configure({ 'share.key.concurrency': '1' });
+  await produce(batch(1));
+  const [a, b, c] = [await streamMember('a'), await streamMember('b'), await streamMember('c')];
+  await cluster.sim.runFor(100);
+  for (const member of [a, b, c]) await member.take(0);
+  const { disk } = cluster.node('b1');
+  const { times } = disk;
+  disk.times = { ...times, sync: { minMs: 2_500, meanMs: 2_501 } };
+  await cluster.sim.runFor(1_000);
+  a.demand(1, { maxWaitMs: 0 });
+  await cluster.sim.runFor(100);
+  expect(await a.acknowledge(0, 0, accept)).toBe('INVALID_RECORD_STATE');
+  await a.crash();
+  b.demand(1, { maxWaitMs: 0 });
+  await cluster.sim.runFor(100);
+  expect(await b.take(1, { maxWaitMs: 0 })).toBe('');
+  expect(await b.nextText()).toBe('0');
+  disk.times = times;
+  expect(await c.take(1, { maxWaitMs: 1_500 })).toBe('');
+  expect(await c.take(1, { maxWaitMs: 1_500 })).toBe('0#2');
+});
+
+test('Q9: a response that waits for a lease ends when the coordinator cannot be reached', async () => {
+  await startApart();
+  await configure({ 'share.key.concurrency': '1' });
+  const member = await streamMember('a');
+  await member.take(0);
+  await cluster.sim.runFor(1_000);
+  cluster.sim.network.cut('b1', 'b3');
+  expect(await member.take(1)).toBe('');
+  cluster.sim.network.heal('b1', 'b3');
+  expect(await member.take(1, { maxWaitMs: 20_000 })).toBe('0');
+});
+
+test('Q1: a batch of scattered jobs has only these jobs, and does not span a batch that the member holds', async () => {
+  await startGroup();
+  await configure({ 'share.key.concurrency': '1' });
+  for (const key of 'abcde') {
+    const records = Array(10).fill({ key: Buffer.from(key), value: null, timestampMs: Date.UTC(2020) });
+    await produce(encodeBatch({ records }));
+  }
+  const [member, other] = [await KafkaMember.connect('a'), await streamMember('b')];
+  expect(await member.take(5)).toBe('0 10 20 30 40');
+  await member.acknowledge([0, 10, 20, 30, 40].map((offset) => [offset, offset, accept]));
+  other.demand(5, { held: [{ topicId: idOf(topic), partition: 0, baseOffset: 20 }] });
+  const batches = (await other.next()).partitions.flatMap(({ records }) => [...batchesOf(Buffer.concat(records))]);
+  const offsetsIn = batches.map(({ bytes }) => Array.from(decodeRecords(bytes), ({ offset }) => offset).join());
+  expect(offsetsIn).toEqual(['1,11', '31,41']);
 });

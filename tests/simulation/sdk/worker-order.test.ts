@@ -164,3 +164,41 @@ test('jobs continue while each write takes longer than the lease', () =>
     });
     await settles(...accepted(jobsOf('a', 5)));
   }));
+
+test.each([
+  ['its time limit', { ...ordered, jobTimeoutMs: 500 }, 0],
+  ['a change of leader', ordered, 0],
+  ["a change of leader, with only the group's setting", { concurrency: 8 }, 1],
+  ['its time limit, with two jobs for each key', { concurrency: 8, jobTimeoutMs: 500 }, 2],
+])('a handler that outlives %s overlaps no further job of its key', (cause, options, limit) =>
+  withSdk('naru', async (stage, cluster) => {
+    await createQueue(stage, 'q', []);
+    if (limit > 0) await setLimit(stage, limit);
+    await add(stage, jobsOf('a', 4));
+    let slowRuns = limit || 1;
+    const { most, handle } = observer({ ...stage, pause: () => stage.pause(slowRuns-- > 0 ? 20_000 : 10) });
+    const { worker } = startWorker(stage, 'q', { ...options, retry: { attempts: 2, backoffMs: 0 } }, handle);
+    await eventually(stage, () => assert.ok(most.a));
+    const moved = { error: 'NOT_LEADER_OR_FOLLOWER', message: '' } as const;
+    if (cause.includes('leader')) for (const shared of cluster.broker(1).shares.partitions) shared.close(moved);
+    await stage.pause(25_000);
+    expect([most, worker.counters.accepted]).toEqual([{ a: limit || 1 }, 4]);
+  }),
+);
+
+test('a handler that never returns holds up only its key, is reported, and leaves the jobs to another worker', () =>
+  withBroker({ 'group.share.partition.max.record.locks': 2 }, async (stage) => {
+    await createQueue(stage, 'q', []);
+    await add(stage, jobsOf('ab', 2));
+    const options = { ...ordered, concurrency: 1, jobTimeoutMs: 500, retry: { attempts: 2 } };
+    const { worker, settles } = startWorker(stage, 'q', options, ({ key }) => key === 'c' || new Promise(() => {}));
+    await stage.pause(200_000);
+    await add(stage, jobsOf('c', 3));
+    await settles('a0 released', 'b0 released', ...accepted(jobsOf('c', 3)));
+    expect(worker.health().reason).toMatch(/handler of the job at offset \d of q-0 has not returned/);
+    await worker.close();
+    const attempts: string[] = [];
+    const next = startWorker(stage, 'q', ordered, ({ value }, { attempt }) => attempts.push(`${value}#${attempt}`));
+    await next.settles(...accepted(jobsOf('ab', 2)));
+    expect(attempts.sort()).toEqual(['a0#2', 'a1#1', 'b0#2', 'b1#1']);
+  }));
