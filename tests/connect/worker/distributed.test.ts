@@ -97,24 +97,13 @@ it('delivers exactly once while one leader freezes and the next is killed', slow
 });
 
 it('stops the tasks of a worker that is cut off before another worker starts them', slow, async () => {
-  const [direct, hidden, relayed] = [await freePort(), await freePort(), await freePort()];
-  using relay = startRelay(relayed, hidden);
   using counter = new Counter();
-  const listeners = (port: number): string => `PLAINTEXT://127.0.0.1:${direct},RELAYED://127.0.0.1:${port}`;
-  await using _cluster = await startLocalCluster({
-    brokers: 1,
-    coordinators: 1,
-    brokerSettings: {
-      listeners: listeners(hidden),
-      'advertised.listeners': listeners(relayed),
-      'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,RELAYED:PLAINTEXT',
-      'inter.broker.listener.name': 'PLAINTEXT',
-    },
-  });
+  await using site = await startRelayedBroker();
+  const { relay } = site;
   await using a = new WorkerProcess(await freePort());
   await using b = new WorkerProcess(await freePort());
-  await b.launch(`127.0.0.1:${direct}`, distributed(quickFailover));
-  await a.launch(`127.0.0.1:${relayed}`, distributed({ ...quickFailover, 'rest.request.timeout.ms': 2_000 }));
+  await b.launch(site.direct, distributed(quickFailover));
+  await a.launch(site.relayed, distributed({ ...quickFailover, 'rest.request.timeout.ms': 2_000 }));
   await counter.put(b, 2);
   await counter.untilShared([b, a], 1);
 
@@ -131,6 +120,47 @@ it('stops the tasks of a worker that is cut off before another worker starts the
   relay.heal();
   await counter.untilShared([b, a], 1);
   counter.expectNoOverlap();
+});
+
+it('keeps altered offsets when a frozen worker wakes, whose replacement has the same address', slow, async () => {
+  using counter = new Counter();
+  await using cluster = await ConnectCluster.start();
+  const settings = { ...quickFailover, 'offset.flush.interval.ms': 3_600_000 };
+  const a = await cluster.startWorker(distributed(settings));
+  await counter.put(a, 1);
+  await growingCounts(cluster.client, 1);
+
+  a.signal('SIGSTOP');
+  const b = await cluster.startWorker(distributed({ ...settings, 'rest.advertised.port': new URL(a.url).port }));
+  await b.until('the task has moved', () => counter.entries('start').length === 2);
+  await b.request('PUT', '/connectors/counter/stop');
+  expect(await b.request('DELETE', '/connectors/counter/offsets')).toMatchObject({ status: 200 });
+  a.signal('SIGCONT');
+  await a.until('it has joined again', () => a.output.includes('several workers have the same address'));
+  expect((await b.request('GET', '/connectors/counter/offsets')).body).toEqual({ offsets: [] });
+
+  await b.request('PUT', '/connectors/counter/resume');
+  await growingCounts(cluster.client, 1);
+  expect([counter.entries('start').length, counter.entries('stop').length]).toEqual([3, 2]);
+});
+
+it('does not send the change of a leader that was cut off after a later change', slow, async () => {
+  using counter = new Counter();
+  await using site = await startRelayedBroker();
+  await using a = new WorkerProcess(await freePort());
+  await using b = new WorkerProcess(await freePort());
+  await a.launch(site.relayed, distributed({ ...quickFailover, 'rest.request.timeout.ms': 5_000 }));
+  await b.launch(site.direct, distributed(quickFailover));
+  await counter.put(b, 2);
+  await counter.untilShared([b, a], 1);
+
+  site.relay.cutsAt = 'overtaken';
+  await expect(counter.put(a, 2, { label: 'overtaken' })).rejects.toThrow('timed out');
+  await counter.untilShared([b], 2);
+  await counter.put(b, 2, { label: 'latest' });
+  site.relay.heal();
+  await counter.untilShared([b, a], 1);
+  expect((await b.request('GET', '/connectors/counter/config')).body).toMatchObject({ label: 'latest' });
 });
 
 it('retries a connector whose system is down, and restarts only failed tasks on request', slow, async () => {
@@ -172,21 +202,49 @@ it('refuses storage topics that could lose or reorder entries', slow, async () =
   await expect(cluster.startWorker(distributed({ 'status.storage.topic': 'expiring' }))).rejects.toThrow('to compact');
 });
 
+interface Relay extends Disposable {
+  isCut: boolean;
+  /** The relay is cut when this text arrives. */
+  cutsAt: string | undefined;
+  heal(): void;
+}
+
+/** Starts a broker with two addresses, one of which leads through a relay. */
+async function startRelayedBroker(): Promise<AsyncDisposable & { direct: string; relayed: string; relay: Relay }> {
+  const [direct, hidden, relayed] = [await freePort(), await freePort(), await freePort()];
+  await using parts = new AsyncDisposableStack();
+  const relay = parts.use(startRelay(relayed, hidden));
+  const listeners = (port: number): string => `PLAINTEXT://127.0.0.1:${direct},RELAYED://127.0.0.1:${port}`;
+  const brokerSettings = {
+    listeners: listeners(hidden),
+    'advertised.listeners': listeners(relayed),
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,RELAYED:PLAINTEXT',
+    'inter.broker.listener.name': 'PLAINTEXT',
+  };
+  parts.use(await startLocalCluster({ brokers: 1, coordinators: 1, brokerSettings }));
+  return Object.assign(parts.move(), { direct: `127.0.0.1:${direct}`, relayed: `127.0.0.1:${relayed}`, relay });
+}
+
 /** Forwards connections on the loopback interface. While it is cut, it discards all bytes without closing anything. */
-function startRelay(port: number, target: number): Disposable & { isCut: boolean; heal(): void } {
+function startRelay(port: number, target: number): Relay {
   const sockets: { destroy(): void }[] = [];
   const server = createServer((near) => {
     const far = connect(target, '127.0.0.1');
+    near.on('data', (bytes) => {
+      relay.isCut ||= relay.cutsAt !== undefined && bytes.includes(relay.cutsAt);
+    });
     for (const [from, to] of [[near, far] as const, [far, near] as const]) {
       sockets.push(from.setNoDelay().on('error', () => {}));
       from.on('data', (bytes) => relay.isCut || to.write(bytes)).on('close', () => relay.isCut || to.end());
     }
   }).listen(port, '127.0.0.1');
-  const relay = {
+  const relay: Relay = {
     isCut: false,
+    cutsAt: undefined,
     heal: (): void => {
       for (const socket of sockets) socket.destroy();
       relay.isCut = false;
+      relay.cutsAt = undefined;
     },
     [Symbol.dispose]: (): void => {
       relay.heal();

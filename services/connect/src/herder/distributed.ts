@@ -37,6 +37,7 @@ class WorkerGroup implements Group {
   isRebalancing = false;
   readonly #basics: HerderBasics;
   readonly #membership: ReturnType<Client['groupMember']>['membership'];
+  #session = new AbortController();
 
   constructor(basics: HerderBasics, client: Client) {
     const { settings, changes } = basics;
@@ -44,7 +45,10 @@ class WorkerGroup implements Group {
     this.#basics = basics;
     this.#membership = client.groupMember(Object.fromEntries(keys.map((key) => [key, settings[key]])), {
       protocolType: 'connect',
-      onLost: changes.notify,
+      onLost: () => {
+        this.#session.abort();
+        changes.notify();
+      },
       onRejoin: () => {
         this.isRebalancing = true;
         changes.notify();
@@ -55,6 +59,11 @@ class WorkerGroup implements Group {
   isLost(): boolean {
     this.#membership.checkSession();
     return this.#membership.isLost;
+  }
+
+  session(): AbortSignal {
+    if (!this.isLost() && this.#session.signal.aborted) this.#session = new AbortController();
+    return this.#session.signal;
   }
 
   async join(self: Member, assign: (members: readonly Member[]) => Promise<Assignment[]>): Promise<Round | undefined> {

@@ -72,10 +72,10 @@ export class Leader {
 
   /** Writes the entries that `decide` derives from the latest state. A connector has one such change at a time. */
   change(name: string, signal: AbortSignal, decide: () => Entry[] | Promise<Entry[]>): Promise<void> {
-    const { configLog } = this.#parts;
+    const { configLog, group } = this.#parts;
     const done = (this.#queues.get(name) ?? Promise.resolve()).then(async () => {
       this.#checkTerm(signal);
-      const write = await configLog.claim(this);
+      const write = await configLog.claim(this, group.session());
       await configLog.catchUp();
       this.#checkTerm(signal);
       const entries = await unlessAborted(Promise.resolve(decide()), signal);

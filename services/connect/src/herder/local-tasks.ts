@@ -93,6 +93,10 @@ export class LocalTasks {
   #start(key: string, slot: Slot): RunningTask {
     const { worker, config, configLog, status, group, settings, runtime } = this.#parts;
     const { connector, task, set, stop } = slot;
+    const isOutdated = async (): Promise<boolean> => {
+      await configLog.catchUp();
+      return config.tasksOf(connector) !== set;
+    };
     return worker.startTask({
       connector,
       task,
@@ -108,9 +112,9 @@ export class LocalTasks {
         this.#writer.write([topicEntry(connector, task, topic, runtime.clock.wallMs())]);
       },
       confirm: async () => {
-        await configLog.catchUp();
-        if (group.isLost() || config.tasksOf(connector) !== set) throw new ConnectError('the task has been replaced');
+        if ((await isOutdated()) || group.isLost()) throw new ConnectError('the task has been replaced');
       },
+      tenure: { session: () => group.session(), isOutdated },
     });
   }
 }

@@ -20,6 +20,8 @@ export interface Group {
   readonly isRebalancing: boolean;
   /** Whether the session has ended since the last call of `join`. */
   isLost(): boolean;
+  /** The signal of that session, which is aborted when it has ended. */
+  session(): AbortSignal;
   /** Calls `assign` if this worker is the leader. Returns undefined if the session ends meanwhile. */
   join(self: Member, assign: (members: readonly Member[]) => Promise<Assignment[]>): Promise<Round | undefined>;
 }

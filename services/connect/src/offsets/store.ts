@@ -17,8 +17,8 @@ export interface StoredOffset extends ConnectorOffset {
 export interface OffsetStore {
   /** Returns the connector's offsets, including all that any worker has written before the call. */
   read(connector: string): Promise<readonly StoredOffset[]>;
-  /** Resolves when the offsets are durable. */
-  write(offsets: readonly StoredOffset[]): Promise<void>;
+  /** Resolves when the offsets are durable. A store that workers share gives up when `session` is aborted. */
+  write(offsets: readonly StoredOffset[], session?: AbortSignal): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -1,4 +1,5 @@
 import { type Admin, Client, type ClientLogger, type Consumer, type Producer, type ProducerRecord } from '@naru/client';
+import { sessionProducers } from '../storage/session-producers.ts';
 import { ensureStorageTopic } from '../storage/storage-topic.ts';
 import type { Environment } from '../worker/environment.ts';
 import { coalesced, type OffsetStore, OffsetTable, type StoredOffset } from './store.ts';
@@ -22,6 +23,7 @@ export class TopicStore implements OffsetStore {
   readonly #admin: Admin;
   readonly #consumer: Consumer;
   readonly #producer: Producer;
+  readonly #producerOf: (session: AbortSignal) => Producer;
   readonly #catchUp = coalesced(() => this.#readToEnd());
   #table = new OffsetTable();
   #staleAtMs = Number.NEGATIVE_INFINITY;
@@ -35,6 +37,7 @@ export class TopicStore implements OffsetStore {
     this.#admin = this.#client.admin();
     this.#consumer = this.#client.consumer({ autoOffsetReset: 'earliest', isolationLevel: 'read_committed' });
     this.#producer = this.#client.producer({ lingerMs: 0 });
+    this.#producerOf = sessionProducers(this.#client);
   }
 
   async read(connector: string): Promise<readonly StoredOffset[]> {
@@ -42,8 +45,9 @@ export class TopicStore implements OffsetStore {
     return this.#table.of(connector);
   }
 
-  async write(offsets: readonly StoredOffset[]): Promise<void> {
-    await this.#producer.sendMany(offsets.map((offset) => offsetRecord(this.#topic, offset)));
+  async write(offsets: readonly StoredOffset[], session?: AbortSignal): Promise<void> {
+    const producer = session === undefined ? this.#producer : this.#producerOf(session);
+    await producer.sendMany(offsets.map((offset) => offsetRecord(this.#topic, offset)));
   }
 
   close(): Promise<void> {

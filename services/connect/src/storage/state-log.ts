@@ -10,8 +10,11 @@ export interface LogState {
 /** A sequence of entries that all workers apply in the same order. */
 export interface StateLog {
   write(entries: readonly Entry[]): Promise<void>;
-  /** Returns the `write` of a leader. With exactly-once sources, the first call of a term fences earlier leaders. */
-  claim(term: object): Promise<StateLog['write']>;
+  /**
+   * Returns the `write` of a leader. With exactly-once sources, the first call of a term fences earlier leaders.
+   * Otherwise the end of the leader's `session` in its group discards the entries that are not written yet.
+   */
+  claim(term: object, session: AbortSignal): Promise<StateLog['write']>;
   /** Applies all entries that were written before the call. Returns the offset after them. */
   catchUp(): Promise<number>;
 }

@@ -12,6 +12,7 @@ import type { Logger } from '@naru/observability';
 import { backoffMs, sleep, type Timers } from '@naru/runtime';
 import { ConnectError } from '../api/errors.ts';
 import { coalesced } from '../offsets/store.ts';
+import { sessionProducers } from './session-producers.ts';
 import { type Entry, type LogState, NotLeaderError, type StateLog } from './state-log.ts';
 
 const pollMs = 60_000;
@@ -34,6 +35,7 @@ export class TopicLog implements StateLog {
   readonly #options: TopicLogOptions;
   readonly #consumer: Consumer;
   readonly #producer: Producer;
+  readonly #producerOf: (session: AbortSignal) => Producer;
   /** By partition, the offset below which all entries have been applied. */
   readonly #applied: number[];
   readonly #readToEnd = coalesced(async () => {
@@ -47,6 +49,7 @@ export class TopicLog implements StateLog {
     this.#options = options;
     this.#applied = partitions.map(() => 0);
     this.#producer = client.producer({ lingerMs: 0 });
+    this.#producerOf = sessionProducers(client);
     this.#consumer = client.consumer({
       autoOffsetReset: 'earliest',
       isolationLevel: 'read_committed',
@@ -59,9 +62,9 @@ export class TopicLog implements StateLog {
     await Promise.all(entries.map((entry) => this.#producer.send(this.#recordOf(entry))));
   }
 
-  async claim(term: object): Promise<StateLog['write']> {
+  async claim(term: object, session: AbortSignal): Promise<StateLog['write']> {
     const { client, transactionalId } = this.#options;
-    if (transactionalId === undefined) return (entries) => this.write(entries);
+    if (transactionalId === undefined) return (entries) => this.#writeInSession(entries, session);
     if (this.#claim?.term !== term) {
       void this.#claim?.producer.close({ timeoutMs: 0 });
       const producer = client.producer({ lingerMs: 0, transactionalId });
@@ -86,6 +89,15 @@ export class TopicLog implements StateLog {
   async catchUp(): Promise<number> {
     await this.#readToEnd();
     return this.#applied[0] as number;
+  }
+
+  async #writeInSession(entries: readonly Entry[], session: AbortSignal): Promise<void> {
+    try {
+      const producer = this.#producerOf(session);
+      await Promise.all(entries.map((entry) => producer.send(this.#recordOf(entry))));
+    } catch (error) {
+      throw session.aborted ? new NotLeaderError('this worker is no longer the leader') : error;
+    }
   }
 
   #recordOf([key, value]: Entry): ProducerRecord {

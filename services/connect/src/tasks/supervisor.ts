@@ -2,6 +2,7 @@ import { TopicAuthorizationError } from '@naru/client';
 import type { Logger } from '@naru/observability';
 import { backoffMs, type Timer } from '@naru/runtime';
 import type { OffsetStore } from '../offsets/store.ts';
+import { TaskOffsets } from '../offsets/task-offsets.ts';
 import { errorSettings } from '../plugins/connector-settings.ts';
 import { Form } from '../plugins/form.ts';
 import { Secrets } from '../plugins/secrets.ts';
@@ -144,6 +145,7 @@ export class Supervisor implements RunningTask {
     let isCurrent = true;
     const refuse = (): Promise<never> => Promise.reject(new Error('the task has ended'));
     const notes = new Notes(store, assignment.connector, environment.runtime.clock);
+    const stored = new TaskOffsets(store, assignment.connector, assignment.tenure);
     const spec = { ...this.spec, suspects };
     this.#run = this.#parts.run(spec, {
       log: (level, fields, message) => log[level]({ ...fields }, message),
@@ -152,8 +154,8 @@ export class Supervisor implements RunningTask {
       onTopic: (topic) => void (isCurrent && assignment.onTopic(topic)),
       onGauge: (name, value) => void (isCurrent && this.gauges.set(name, value)),
       confirm: async () => assignment.confirm?.(),
-      readOffsets: () => store.read(assignment.connector),
-      writeOffsets: (offsets) => (isCurrent ? store.write(offsets) : refuse()),
+      readOffsets: () => stored.read(),
+      writeOffsets: (offsets) => (isCurrent ? stored.write(offsets) : refuse()),
       readNotes: () => notes.read().catch(ifForbidden(() => ({ warnings: [], requests: [] }))),
       setWarning: (id, warning) =>
         isCurrent

@@ -1,5 +1,6 @@
 import type { PluginSetting, Properties } from '../api/plugin.ts';
 import type { ConnectorOffset } from '../offsets/store.ts';
+import type { Tenure } from '../offsets/task-offsets.ts';
 import type { Notes } from '../repairs/notes.ts';
 
 export type PluginType = 'source' | 'sink' | 'converter' | 'header_converter' | 'transformation' | 'predicate';
@@ -50,6 +51,7 @@ export interface TaskAssignment {
    * task belongs to an earlier generation.
    */
   confirm?(): Promise<void>;
+  readonly tenure?: Tenure;
 }
 
 /** A task that restarts itself after failures until it is stopped. */
