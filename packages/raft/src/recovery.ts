@@ -22,7 +22,7 @@ import { emptyView, isConfirmedIn, newerView, newestView, openView, withMember }
  * leader confirms a node in three steps, similar to the recovery protocol of Viewstamped Replication:
  *
  * 1. The leader sees a new incarnation of the node. It discards the acknowledgements of the earlier incarnation, and
- *    removes that incarnation from its view (view.ts).
+ *    names the new one in its view (view.ts).
  * 2. A quorum acknowledges a heartbeat that was sent after step 1. The node has therefore not helped to elect a later
  *    leader, and an earlier incarnation that still runs cannot do so any more.
  * 3. The node acknowledges the log as it was in step 1, which contains every entry that the node may have lost.
@@ -77,10 +77,10 @@ export function noteSender(core: RaftCore, progress: Progress, response: AppendR
   return true;
 }
 
-/** Returns true if `sender` is confirmed already. Otherwise no process is the member `id` until step 3. */
+/** Makes `sender` the member `id`. Returns true if it is confirmed already. */
 function admit(core: RaftCore, id: NodeId, sender: Sender): boolean {
   const isConfirmed = isConfirmedIn(core.view, id, sender);
-  core.view = withMember(core.view, id, isConfirmed ? sender.incarnation : undefined);
+  core.view = withMember(core.view, id, { incarnation: sender.incarnation, isConfirmed });
   return isConfirmed;
 }
 
@@ -93,7 +93,8 @@ export function noteVoters(core: RaftCore, voters: ReadonlyMap<NodeId, Sender>):
   const isReliable = reliableQuorumValue(configuration, (id) => Number(voters.has(id)), isAmong(confirmed)) === 1;
   // Without a confirmed majority, all voters that knew of a replacement may have restarted.
   let members = hasQuorum(configuration, isAmong(confirmed)) ? newest.members : emptyView.members;
-  if (!isReliable) members = new Map(confirmed.map(([id, { incarnation }]) => [id, incarnation]));
+  if (!isReliable)
+    members = new Map(confirmed.map(([id, { incarnation }]) => [id, { incarnation, isConfirmed: true }]));
   core.view = { term: core.term, version: 0, members };
   for (const [id, sender] of voters) {
     const progress = core.progress.get(id);
@@ -118,7 +119,7 @@ export function confirmRecovered(core: RaftCore): boolean {
     if (recovery === undefined || match < recovery.index) continue;
     if (acknowledgedRound(core) < recovery.round) continue;
     progress.recovery = undefined;
-    core.view = withMember(core.view, id, progress.incarnation);
+    core.view = withMember(core.view, id, { incarnation: progress.incarnation, isConfirmed: true });
     hasConfirmed = true;
   }
   return hasConfirmed;
@@ -142,7 +143,9 @@ export function acceptConfirmation(core: RaftCore, heartbeat: Heartbeat): void {
 function confirms(core: RaftCore, heartbeat: Heartbeat): boolean {
   // The first releases send no confirmations. The best available evidence is a committed entry of the leader's term.
   if (heartbeat.sender === undefined) return core.log.matches(heartbeat.commit, core.term);
-  return (heartbeat.sender.view ? core.view.members.get(core.id) : heartbeat.confirms) === core.incarnation;
+  if (heartbeat.sender.view === undefined) return heartbeat.confirms === core.incarnation;
+  const member = core.view.members.get(core.id);
+  return member?.isConfirmed === true && member.incarnation === core.incarnation;
 }
 
 /**

@@ -56,13 +56,17 @@ export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
  */
 export type Standing = 'confirmed' | 'unconfirmed' | 'damaged';
 
-/** The confirmed processes, as the leader of `term` knew them (see view.ts). */
+export interface ViewMember {
+  readonly incarnation: number;
+  readonly isConfirmed: boolean;
+}
+
+/** The process of each member, as the leader of `term` knew it (see view.ts). */
 export interface View {
   readonly term: Term;
   /** Increases with every change within the term. */
   readonly version: number;
-  /** The incarnation of each confirmed member. */
-  readonly members: ReadonlyMap<NodeId, number>;
+  readonly members: ReadonlyMap<NodeId, ViewMember>;
 }
 
 export interface Sender {

@@ -96,6 +96,9 @@ describe('row 70: the old process of node 1 still runs', () => {
     expect(stage.write([n3, replacement])).toBe(true);
     expect(stage.elect([n2, old])).toBe(false);
     expect(stage.elect([old, n2])).toBe(false);
+    raftOf(n2).forceElection(false);
+    stage.settle([n2, old]);
+    expect(raftOf(n2).leader).toBe(0);
   });
 
   test.each([1, 3])('an election of node %i does not confirm the replacement before node 2 knows of it', (id) => {
@@ -123,6 +126,17 @@ describe('row 70: the old process of node 1 still runs', () => {
     stage.heartbeat([n2, n5], isLost);
     // The first attempt only brings the later term to node 3.
     for (let attempt = 0; attempt < 2; attempt++) expect(stage.elect([n3, old, n5])).toBe(false);
+  });
+
+  test('its late response does not make the replacement unconfirmed while node 2 is down', () => {
+    const { stage, old, n2, n3 } = three();
+    const buffered: Message[] = [];
+    stage.heartbeat([n3, n2], (message) => message.to === 1 && buffered.push(message) > 0);
+    const replacement = stage.start(1);
+    stage.write([n3, replacement, n2]);
+    for (const message of buffered) old.receive({ message, chain: undefined });
+    expect(stage.write([n3, replacement])).toBe(true);
+    expect(buffered).not.toEqual([]);
   });
 
   test('a vote is for one incarnation: it is not given to the other, and does not count there', () => {

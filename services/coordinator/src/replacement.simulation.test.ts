@@ -151,7 +151,7 @@ describe('row 70: a second process causes no outage', () => {
     await quorum.sim.runFor(3_000);
     await stage.startSecond('an empty disk');
     const { network } = quorum.sim;
-    // The old process keeps the messages in its buffers, and the connections over which it responds.
+    // The peers connect again when their pings time out.
     network.dns.aliases.set(stage.oldHost.name, 'new');
     await quorum.untilConfirmed();
     const { leader } = quorum;

@@ -52,7 +52,7 @@ const raftEnvelope: fc.Arbitrary<quorum.RaftEnvelope> = fc.record({
     view: fc.record({
       term: offset,
       version: offset,
-      members: fc.array(fc.record({ id: int32, incarnation: offset })),
+      members: fc.array(fc.record({ id: int32, incarnation: offset, isConfirmed: fc.boolean() })),
     }),
     from: int32,
     to: int32,

@@ -62,7 +62,8 @@ describe('messages', () => {
   });
 
   test('a vote keeps the view of its sender and the incarnation of its candidate', () => {
-    const view = { term: 2, version: 5, members: new Map([1, 2].map((id) => [id, (id - 1) * 2 ** 48])) };
+    const members = new Map([0, 1].map((at) => [at + 1, { incarnation: at * 2 ** 48, isConfirmed: at === 0 }]));
+    const view = { term: 2, version: 5, members };
     const sender = { incarnation: 2 ** 48, standing: 'confirmed', view } as const;
     const vote = { kind: 'vote-response', from: 2, to: 1, term: 3, reject: false, sender, candidate: 7 } as const;
     expect(throughBytes(vote)).toEqual(vote);

@@ -151,11 +151,11 @@ export function fromWire(wire: quorum.RaftMessage): PlainMessage | undefined {
 }
 
 function viewToWire({ term, version, members }: View): quorum.RaftView {
-  return { term, version, members: [...members].map(([id, incarnation]) => ({ id, incarnation })) };
+  return { term, version, members: [...members].map(([id, member]) => ({ id, ...member })) };
 }
 
 function viewFromWire({ term, version, members }: quorum.RaftView): View {
-  return { term, version, members: new Map(members.map(({ id, incarnation }) => [id, incarnation])) };
+  return { term, version, members: new Map(members.map(({ id, ...member }) => [id, member])) };
 }
 
 /** Undefined unless the entries are consecutive, and their terms neither decrease nor exceed the sender's term. */

@@ -157,7 +157,7 @@ export namespace RaftMessage_Standing {
   export type UNRECOGNIZED = typeof RaftMessage_Standing.UNRECOGNIZED;
 }
 
-/** The confirmed processes, as the leader of `term` knew them. */
+/** The process of each member, as the leader of `term` knew it. */
 export interface RaftView {
   term: number;
   version: number;
@@ -168,6 +168,7 @@ export interface RaftView_Member {
   id: number;
   /** 0: a leader before 0.9.0 may have confirmed any incarnation. */
   incarnation: number;
+  isConfirmed: boolean;
 }
 
 export interface RaftEntry {
@@ -847,7 +848,7 @@ export const RaftView: MessageFns<RaftView> = {
 };
 
 function createBaseRaftView_Member(): RaftView_Member {
-  return { id: 0, incarnation: 0 };
+  return { id: 0, incarnation: 0, isConfirmed: false };
 }
 
 export const RaftView_Member: MessageFns<RaftView_Member> = {
@@ -857,6 +858,9 @@ export const RaftView_Member: MessageFns<RaftView_Member> = {
     }
     if (message.incarnation !== 0) {
       writer.uint32(16).int64(message.incarnation);
+    }
+    if (message.isConfirmed !== false) {
+      writer.uint32(24).bool(message.isConfirmed);
     }
     return writer;
   },
@@ -888,6 +892,14 @@ export const RaftView_Member: MessageFns<RaftView_Member> = {
             }
 
             message.incarnation = longToNumber(reader.int64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isConfirmed = reader.bool();
             continue;
           }
         }
