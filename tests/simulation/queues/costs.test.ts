@@ -70,6 +70,15 @@ test.each<[string, (queue: ShapedQueue) => unknown]>([
   expect((await queue.run({ ...ordered, jobMs: 1_000 }, () => slowDown(queue))).ms).toBeLessThan(5_000);
 });
 
+test('a leader that is far from the coordinator does not hold up the jobs of other leaders', async () => {
+  const brokerConfig = { 'offsets.topic.replication.factor': 1, 'session.timeout.ms': 60_000 };
+  const shape = { jobs: 3_000, valueBytes: 0, partitions: 30, brokers: 2, replicas: 1, brokerConfig };
+  const queue = await ShapedQueue.create({ ...shape, keyOf: (index) => index });
+  const slowDown = (): void => queue.cluster.sim.network.setDelay('b1', 'b2', { minMs: 400, meanMs: 401 });
+  // Ten handlers need 2 ms for each job.
+  expect((await queue.run({ ...ordered, jobMs: 20, jobs: 1_500 }, slowDown)).ms).toBeLessThan(2.6);
+});
+
 test.each<[string, Shape]>([
   ['one key after another', { jobs: 5_000, keyOf: inRunsOf(50) }],
   ['a compressed batch for each key', { jobs: 5_000, keyOf: inRunsOf(50), compressionType: 'gzip', batchSize: 11_000 }],

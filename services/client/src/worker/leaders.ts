@@ -9,8 +9,8 @@ import { type SessionParts, ShareSession } from './share-session.ts';
 const demandWaitMs = 2_000;
 
 /**
- * The sessions of a worker. Only one of them acquires records at a time, so each demand can ask for all the room that
- * the worker has. The others wait for records without acquiring them.
+ * The sessions of a worker. Unless a response is late, only one of them acquires records at a time, so each demand can
+ * ask for all the room that the worker has. The others wait for records without acquiring them.
  */
 export class Leaders {
   /** By broker id. */
@@ -61,18 +61,20 @@ export class Leaders {
       if (session.isClosed && sessions.delete(id)) this.#parts.cluster.metadata.requestRefresh();
     }
     const open = [...sessions.values()].flatMap((session) => session.acquiring ?? []);
-    const refusesSuspect = queue.refusesSuspect || open.some((demand) => demand.isOverdue && !demand.refusesSuspect);
+    const refusesSuspect = queue.refusesSuspect || open.some((demand) => !demand.isAwaited && !demand.refusesSuspect);
     // The leaders have not reported the suspects that the worker refused.
     if (this.#refusedSuspect && !refusesSuspect) for (const session of sessions.values()) session.hasMore = true;
     this.#refusedSuspect = refusesSuspect;
     // With a single leader, a demand that waits and acquires saves a round trip.
     const waits = sessions.size === 1 && !refusesSuspect;
-    let mayAcquire = open.every((demand) => demand.isOverdue);
+    let mayAcquire = open.every((demand) => !demand.isAwaited);
+    const reservedCount = open.reduce((sum, demand) => sum + demand.reservedCount, 0);
     const turns = [...sessions].sort(([a], [b]) => a - b);
     const first = turns.findIndex(([id]) => id >= this.#lastAsked + (queue.expectsSuspect ? 0 : 1));
     for (const [id, session] of [...turns.splice(Math.max(0, first)), ...turns]) {
       const { isReady, hasMore } = session;
-      const maxRecords = mayAcquire && isReady && (hasMore || waits) ? queue.room(hasMore) : 0;
+      const maxRecords =
+        mayAcquire && isReady && (hasMore || waits) ? Math.max(0, queue.room(hasMore) - reservedCount) : 0;
       const isWatching = isReady && !hasMore && !waits && !session.hasDemand;
       const demand = { maxRecords, maxWaitMs: hasMore ? 0 : demandWaitMs, refusesSuspect, prefersNew: queue.isProbing };
       session.send(maxRecords > 0 || isWatching ? demand : undefined);

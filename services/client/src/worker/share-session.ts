@@ -38,10 +38,20 @@ interface Pending {
   earnedMs?: number;
 }
 
+export interface OpenDemand {
+  readonly refusesSuspect: boolean;
+  /** Whether the other leaders must wait for its response. */
+  readonly isAwaited: boolean;
+  /** The room that the worker keeps for its records. */
+  readonly reservedCount: number;
+}
+
 /** The revision of the share protocol that the worker implements. */
 export const sessionRevision = 1;
 /** After this time without a due response, the worker turns to other leaders. */
 const overdueMs = 1_000;
+/** A leader holds ordered jobs while it calls its coordinator. After this time, the worker also asks other leaders. */
+const heldMs = 25;
 /** Limits the finished jobs that run again if the leader cannot store their acknowledgements. */
 const unconfirmedMax = 2_000;
 
@@ -64,6 +74,7 @@ export class ShareSession {
   #wanted = new Map<string, SharedPartition>();
   /** The partitions that the leader knows. The same object as `#wanted` while there is no change to send. */
   #added = this.#wanted;
+  #isOrdered: boolean;
   #requestId = 0;
   #unconfirmedCount = 0;
   #lockDurationMs = Number.POSITIVE_INFINITY;
@@ -77,6 +88,7 @@ export class ShareSession {
   constructor(broker: BrokerInfo, parts: SessionParts) {
     this.#brokerId = broker.id;
     this.#parts = parts;
+    this.#isOrdered = parts.start.ordersByKey === true;
     this.#createdMs = parts.cluster.nowMs();
     this.#batches = new HeldBatches(parts.config['check.crcs']);
     this.#link = parts.cluster.connections.dedicatedLink(broker);
@@ -99,9 +111,12 @@ export class ShareSession {
   }
 
   /** The open demand that may acquire records. */
-  get acquiring(): { readonly isOverdue: boolean; readonly refusesSuspect: boolean } | undefined {
-    for (const { maxRecords, lateMs, refusesSuspect } of this.#demands.values()) {
-      if (maxRecords > 0) return { isOverdue: lateMs >= overdueMs, refusesSuspect };
+  get acquiring(): OpenDemand | undefined {
+    for (const { maxRecords, maxWaitMs, sentMs, lateMs, refusesSuspect } of this.#demands.values()) {
+      if (maxRecords === 0) continue;
+      if (lateMs >= overdueMs) return { refusesSuspect, isAwaited: false, reservedCount: 0 };
+      const isHeld = this.#isOrdered && this.#parts.cluster.nowMs() >= sentMs + maxWaitMs + heldMs;
+      return { refusesSuspect, isAwaited: !isHeld, reservedCount: maxRecords };
     }
     return undefined;
   }
@@ -256,6 +271,7 @@ export class ShareSession {
       if (locks === undefined) continue;
       locks.isExtended = revision >= sessionRevision;
       const keyConcurrency = result.keyConcurrency ?? (start.ordersByKey ? 1 : undefined);
+      this.#isOrdered ||= keyConcurrency !== undefined;
       const { records, gaps } = this.#batches.read(locks.place.topic, result, held, keyConcurrency !== undefined);
       for (const record of records) jobs.push(locks.add(record, nowMs, keyConcurrency));
       locks.addGaps(gaps);
