@@ -5,7 +5,7 @@
 export class ReadyPartitions<Entry> {
   /** An estimate of the records in the partitions that are set aside. */
   asideBytes = 0;
-  /** The records of these partitions have been read for this session, and must be used before the cache drops them. */
+  /** These partitions come before those in the line. */
   readonly #first = new Set<Entry>();
   readonly #line = new Set<Entry>();
   readonly #aside = new Map<Entry, number>();

@@ -32,6 +32,8 @@ const refusalsMax = 16;
 /** A session obtains leases ahead for the partitions that it is expected to reach within this time. */
 const leaseAheadMs = 250;
 const leasesAheadMax = 256;
+/** A partition with a lease waits behind the others in one of this many turns. */
+const leasedTurnsPerRound = 8;
 
 export interface Member extends Omit<shares.ShareSessionStart, 'clientId'> {
   readonly isWorker: boolean;
@@ -62,6 +64,8 @@ interface Entry extends PartitionId, Subscriber {
   hasAwaitedElection: boolean;
   /** Its records were being read when it was last examined. */
   isLoading: boolean;
+  /** The turns that it has received while it had a lease. */
+  leasedTurns: number;
   /** The memory that the session holds for a share partition that it will open. */
   reservedBytes: number;
 }
@@ -70,6 +74,12 @@ export const emptyDelivery: Delivery = { partitions: [], sizeBytes: 0, hasMore: 
 
 export function keyOf({ topicId, partition }: PartitionId): string {
   return `${topicId}/${partition}`;
+}
+
+/** What has been read or leased for a partition would expire while it waits behind thousands of others. */
+function comesFirst(entry: Entry): boolean {
+  const isLeased = entry.shared?.state?.order !== undefined && entry.shared.mayDeliver;
+  return entry.isLoading || (isLeased && ++entry.leasedTurns % leasedTurnsPerRound !== 0);
 }
 
 /**
@@ -190,7 +200,7 @@ export class ShareSession implements Receiver, Expiring {
 
   #add(key: string, { topicId, partition }: PartitionId, reservedBytes: number): void {
     const takeTurn = (): boolean => {
-      if (this.#entries.get(key) === entry) this.#ready.add(entry, entry.isLoading);
+      if (this.#entries.get(key) === entry) this.#ready.add(entry, comesFirst(entry));
       const demand = this.#demand;
       this.#serve();
       return demand?.maxRecords === 0 && this.#demand !== demand;
@@ -206,6 +216,7 @@ export class ShareSession implements Receiver, Expiring {
       checkCall: undefined,
       hasAwaitedElection: false,
       isLoading: false,
+      leasedTurns: 0,
       reservedBytes,
     };
     this.#leader.promisedBytes += reservedBytes;
