@@ -62,6 +62,12 @@ async function startNodes() {
       await using producer = client.producer();
       await producer.sendMany(added.map((value, n) => ({ topic, partition: n % partitions.length, value })));
     },
+    /** Waits until the old process has registered again, and all other registrations have expired. */
+    untilOldIsAlone: async () => {
+      await using direct = new Client({ bootstrapServers: `localhost:${port(9092)}`, logger: false });
+      const brokers = async () => (await direct.admin().describeCluster()).brokers;
+      await expect.poll(brokers, patiently).toMatchObject([{ id: 1, port: port(9092) }]);
+    },
     /** Waits until the process at this place is registered as broker 1, and is in sync. */
     untilInSync: (place: number) =>
       vi.waitFor(async () => {
@@ -85,7 +91,7 @@ async function startNodes() {
 const outputOf = (node: NodeProcess): string => readFileSync(join(node.directory, 'output.txt'), 'utf8');
 
 test('row 122: a replaced broker that wakes up first after a crash of all brokers erases no record', async () => {
-  const { old, twin, others, values, write, read, untilInSync } = await startNodes();
+  const { old, twin, others, values, write, read, untilInSync, untilOldIsAlone } = await startNodes();
   await write(60);
   old.signal('SIGSTOP');
   await twin.start();
@@ -93,7 +99,7 @@ test('row 122: a replaced broker that wakes up first after a crash of all broker
   await write(90);
   await Promise.all([twin, ...others].map((node) => node.kill()));
   old.signal('SIGCONT');
-  await vi.waitFor(() => expect(outputOf(old).match(/broker registered/g)).toHaveLength(2), patiently);
+  await untilOldIsAlone();
   await Promise.all(others.map((node) => node.start()));
   await untilInSync(1);
   expect(await read()).toEqual(values);
