@@ -57,11 +57,18 @@ export const procedureMutants: readonly Mutant[] = [
     test: `${broker}metadata/registration.test.ts`,
   },
   {
+    ...ofScenarios,
     name: 'ignore-a-taken-registration',
     file: `${broker}metadata/membership.ts`,
     line: "return session.state === 'expired' || (image.zxid >= self.brokerEpoch && !isAlive(image, self));",
     wrong: "return session.state === 'expired';",
-    guard: 'row 122: R7',
+  },
+  {
+    name: 'inherit-from-any-process',
+    file: election,
+    line: 'const isRunning = own.some(([first, last]) => first <= brokerEpoch && brokerEpoch <= last);',
+    wrong: 'const isRunning = own.some(([first]) => first <= brokerEpoch) && brokerEpoch <= broker.epoch;',
+    guard: 'row 122: R2',
     workload: 'replacements',
   },
 ];

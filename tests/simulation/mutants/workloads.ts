@@ -26,7 +26,7 @@ const workloads = {
   schedules: { base: reminderSeedsBase, includes: ({ backup }) => backup === undefined },
   replacements: {
     base: procedureSeedsBase,
-    includes: ({ faults }) => faults.some(({ kind }) => kind === 'copy-broker' || kind === 'restore-broker'),
+    includes: ({ faults }) => faults.some(({ kind }) => kind === 'replace-broker'),
   },
 } satisfies Record<string, Workload>;
 

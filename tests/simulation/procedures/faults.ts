@@ -54,7 +54,9 @@ export const procedureFaults: Readonly<Record<ProcedureKind, Action>> = {
       const isClean = directoriesOn(image).filter((path) => image.has(`${path}/.kafka_cleanshutdown`)).length === 2;
       if (isClean && !node.alive && !atlas.isUnmounted) {
         const logs = [...image.keys()].filter((path) => /^\/data2?\/topic-\d-\d$/.test(path));
-        const moved = random.chance(0.3) ? dataDirectories : logs.filter(() => random.chance(0.5));
+        // An older disk of the victim may return to its path, which must not make it a copy of the other directory.
+        const isExchange = host !== atlas.host && random.chance(0.3);
+        const moved = isExchange ? dataDirectories : logs.filter(() => random.chance(0.5));
         node.disk.restore(new Map([...image].map(([path, entry]) => [isIn(path, moved) ? across(path) : path, entry])));
         report(`${host} ${moved.join(' ')}`);
         happened();
