@@ -2,16 +2,21 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { TopicDescription } from '@naru/client';
 import { expect, test } from 'vitest';
+import { isBefore } from '../compatibility/comparison/compare.ts';
 import { isInHistory } from '../compatibility/release-code.ts';
 import { releases } from '../compatibility/releases.ts';
 import { createTopic } from '../harness/topics.ts';
 import { startMixedNodes } from './mixed-nodes.ts';
 
-test.skipIf(!isInHistory(releases['0.7.0'])).each(['earlier', 'current'] as const)(
-  'beside 0.7.0, each frozen broker is replaced before its session expires, if the second runs the %s release',
+const cases = Object.values(releases)
+  .filter(({ version }) => !isBefore(version, '0.7.0'))
+  .flatMap((release) => (['earlier', 'current'] as const).map((second) => [release.version, second] as const));
+
+test.skipIf(!Object.values(releases).every(isInHistory)).each(cases)(
+  'beside %s, each frozen broker is replaced before its session expires, if the second runs the %s release',
   { timeout: 300_000 },
-  async (second) => {
-    const { client, nodes, run } = await startMixedNodes(releases['0.7.0']);
+  async (version, second) => {
+    const { client, nodes, run } = await startMixedNodes(releases[version]);
     await Promise.all([run(2, second), run(3, 'current')]);
     await createTopic(client, { name: 't', partitions: 3, replicationFactor: 3 });
     const [admin, producer] = [client.admin(), client.producer()];

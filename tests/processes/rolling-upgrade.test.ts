@@ -20,6 +20,7 @@ const hasReleases = Object.values(releases).every(isInHistory);
 let nodes: RollingNodes;
 let offset: number;
 const ids = [1, 2, 3];
+const keysCount = 4;
 beforeEach(async () => {
   nodes = new RollingNodes();
   offset = await freePortOffset(6, 3);
@@ -70,6 +71,25 @@ async function startQueue(client: Client): Promise<(jobs: readonly string[]) => 
   };
 }
 
+/** Runs the records of `t` as ordered jobs. The returned function verifies that the given jobs have run in order. */
+function startOrderedQueue(client: Client): (jobs: readonly string[]) => Promise<void> {
+  const done = new Set<string>();
+  const faults: string[] = [];
+  const options = { groupId: 'ordered', topics: ['t'], orderBy: 'key', concurrency: 20 } as const;
+  client.worker(options, async ({ value }, { attempt }) => {
+    const [round, partition] = `${value}`.split(':').map(Number) as [number, number];
+    const isDone = (other: number): boolean => other < 0 || done.has(`${other}:${partition}`);
+    if (!isDone(round - keysCount) || isDone(round + keysCount)) faults.push(`${value}`);
+    // Jobs then wait behind the retry while the leaders change between the releases.
+    if (round % 50 === 0 && attempt === 1) throw new Error('busy');
+    done.add(`${value}`);
+  });
+  return async (jobs) => {
+    await expect.poll(() => jobs.filter((job) => !done.has(job)), { timeout: 60_000 }).toEqual([]);
+    expect(faults).toEqual([]);
+  };
+}
+
 /** Keeps scheduling, replacing and cancelling records. The returned function verifies their deliveries. */
 async function startSchedules(client: Client): Promise<() => Promise<void>> {
   await client.admin().createTopics([remindersTopic]).orThrow();
@@ -100,6 +120,7 @@ test.skipIf(!hasReleases).each(upgraded)(
     const producer = client.producer();
     const expectJobs = isBefore(release.version, '0.4.0') ? undefined : await startQueue(client);
     const expectSchedules = isBefore(release.version, '0.6.0') ? undefined : await startSchedules(client);
+    const expectOrder = isBefore(release.version, '0.8.0') ? undefined : startOrderedQueue(client);
     const acknowledged: string[] = [];
     let isWriting = true;
     const writing = (async () => {
@@ -107,6 +128,7 @@ test.skipIf(!hasReleases).each(upgraded)(
         const records = [0, 1, 2, 3, 4, 5].map((partition) => ({
           topic: 't',
           partition,
+          key: `${round % keysCount}`,
           value: `${round}:${partition}`,
         }));
         await producer.sendMany(records);
@@ -135,6 +157,7 @@ test.skipIf(!hasReleases).each(upgraded)(
     for await (const { value } of consumer) if (read.push(`${value}`) === acknowledged.length) break;
     expect(read.toSorted()).toEqual(acknowledged.toSorted());
     await expectJobs?.(acknowledged);
+    await expectOrder?.(acknowledged);
     await expectSchedules?.();
   },
   400_000,
