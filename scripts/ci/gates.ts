@@ -132,7 +132,7 @@ const release: readonly Stage[] = [
   },
   {
     name: 'failovers',
-    description: 'aiokafka, kafka-go, sarama and Java 2.5.0 while their leader and their coordinator are killed',
+    description: "aiokafka, kafka-go, sarama, Java 2.5.0 and Java's ordered share consumer while brokers fail",
     command: 'npm run test:conformance -- --only failover',
     minutesMax: 20,
     programs: ['go', ...java],

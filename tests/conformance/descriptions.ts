@@ -14,6 +14,7 @@ export const descriptions: Descriptions = {
   'security-tools': "Kafka's tools for security, whose output is compared with that of Naru's tools",
   transactions: 'An exactly-once copy with this client, while brokers and group members fail',
   failover: 'This client produces and consumes while its leader and its group coordinator are killed',
+  'failover-ordered-shares': "The order of keys with Java's share consumer through changes of leader, with controls",
   'sdk-on-kafka': "Naru's SDK and Streams against Apache Kafka",
   'share-groups': "Java's share consumer, Admin and tools, compared with results recorded from Kafka",
   administration: 'Generated admin, group and offset requests, compared with Kafka',

@@ -28,6 +28,7 @@ import { securityMatrix } from './security/matrix.ts';
 import { sdkClient } from './security/sdk-client.ts';
 import { securityTools } from './security/tools.ts';
 import { SharedWorld } from './shared-world.ts';
+import { orderedShares } from './shares/order-suite.ts';
 import { shareGroups } from './shares/suite.ts';
 import type { OwnSuite, Suite } from './suite.ts';
 import type { ThirdPartyClient } from './third-party-client.ts';
@@ -64,6 +65,7 @@ const all: readonly (Suite | OwnSuite)[] = [
   generatedBatches,
   goProducers,
   ...failovers,
+  orderedShares(new KafkaRelease('4.4.0')),
   ...suitesOf(newest),
   ...connectSuites(newest.version, '3.7.1.Final'),
   nearestReplica(newest),

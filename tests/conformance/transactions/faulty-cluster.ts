@@ -1,7 +1,7 @@
 import { Client } from '@naru/client';
 import { brokerCount, ChaosCluster, endpoints, proxiedPorts } from '../../chaos/cluster/chaos-cluster.ts';
 import { ProxyNetwork } from '../../chaos/network/proxies.ts';
-import { type Endpoint, observer } from '../../harness/faults/network.ts';
+import { client, type Endpoint, observer } from '../../harness/faults/network.ts';
 import { waitUntil } from '../../harness/wait.ts';
 
 /** The session timeout is short, so that failed members are detected quickly. */
@@ -68,6 +68,12 @@ export class FaultyCluster implements AsyncDisposable {
     this.#network.refuse(`broker-${broker}`);
   }
 
+  /** Lets the broker hand over its partitions first. */
+  async stop(broker: number): Promise<void> {
+    await this.#cluster.node(`broker-${broker}`).stop();
+    this.#network.refuse(`broker-${broker}`);
+  }
+
   async restart(broker: number): Promise<void> {
     await this.#network.stopRefusing(`broker-${broker}`);
     await this.#cluster.node(`broker-${broker}`).start();
@@ -77,10 +83,11 @@ export class FaultyCluster implements AsyncDisposable {
     this.#cluster.node(`broker-${broker}`).signal(signal);
   }
 
-  /** Cuts a broker off from all other nodes and from the clients. */
-  cutOff(broker: number): void {
+  /** Cuts a broker off from all other nodes and, by default, from the clients. */
+  cutOff(broker: number, { keepsClients = false } = {}): void {
     const victim: Endpoint = `broker-${broker}`;
     for (const other of endpoints.filter((one) => one !== victim && one !== observer)) {
+      if (keepsClients && other === client) continue;
       this.#network.cut(victim, other);
       this.#network.cut(other, victim);
     }

@@ -76,7 +76,7 @@ export const groupConfigDefinition = defineConfig({
     type: 'int',
     default: 0,
     min: 0,
-    doc: "A job is delivered only while it is among this many first unfinished jobs of its key. 1 runs the jobs of each key in order, and 0 is no limit. If it is not set, a worker with orderBy: 'key' makes it 1.",
+    doc: "A job is delivered only while it is among this many first unfinished jobs of its key. 1 delivers the jobs of each key in order, and 0 is no limit. If it is not set, a worker with orderBy: 'key' makes it 1.",
   },
   'share.renew.acknowledge.enable': { type: 'boolean', default: true, doc: 'Whether locks can be renewed.' },
   'share.retry.backoff.ms': {
