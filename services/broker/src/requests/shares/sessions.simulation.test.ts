@@ -1,7 +1,16 @@
 import { apis } from '@naru/kafka-protocol';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { Acls, everythingBut } from '../../../../../tests/simulation/access/acls.ts';
-import { batch, call, cluster, idOf, produce, topic } from '../../../../../tests/simulation/kafka-wire/wire-world.ts';
+import {
+  batch,
+  call,
+  cluster,
+  connect,
+  idOf,
+  produce,
+  topic,
+} from '../../../../../tests/simulation/kafka-wire/wire-world.ts';
+import type { Partition } from '../../replication/partition.ts';
 import {
   type Ack,
   configure,
@@ -93,6 +102,26 @@ test('limits of a fetch, renewal, expiry, and the ends of a session', async () =
   expect(await reopened.take(100)).toBe('12#3');
   reopened.peer.connection.destroy();
   expect(await (await streamMember('w')).take(100)).toBe('0#2 12#4');
+});
+
+test('a fetch that waits for its minimum size counts all partitions, but reads only those that have changed', async () => {
+  await startGroup();
+  await produce(batch(100), 8, { partition: 1 });
+  const reads = vi.spyOn(leader().find({ topicId: idOf(topic), partition: 1 }) as Partition, 'readNow');
+  const partitions = [0, 1].map((partitionIndex) => ({ partitionIndex, batches: [] }));
+  const fetch = { groupId: 'g', memberId: 'a', shareSessionEpoch: 0, topics: [{ topicId: idOf(topic), partitions }] };
+  const minBytes = batch(100).length + 20 * batch(1).length;
+  const peer = await connect(leaderId());
+  const id = peer.send(apis.shareFetch, 2, { ...fetch, minBytes, maxRecords: 500, batchSize: 500, maxWaitMs: 20_000 });
+  for (let count = 0; count < 20; count++) {
+    await cluster.sim.runFor(20);
+    expect(peer.answered).not.toContain(id);
+    await produce(batch(1));
+  }
+  await cluster.sim.runFor(20);
+  const results = peer.response(apis.shareFetch, 2, id)?.responses[0]?.partitions;
+  expect(results?.map(({ acquiredRecords }) => acquiredRecords.at(-1)?.lastOffset)).toEqual([19, 99]);
+  expect(reads.mock.calls.length).toBeLessThan(6);
 });
 
 test('waiting members take turns, and one record is announced to one idle member at a time', async () => {
