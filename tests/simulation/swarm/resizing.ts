@@ -44,8 +44,9 @@ export class Resizing {
   removeBroker(id: number, throttle: number, abandon = (): boolean => false): void {
     const world = this.#world;
     let attempts = 0;
-    if (world.brokerIds.length === world.parameters.brokers) this.addBroker();
     this.#enqueue(async (admin) => {
+      if (!world.brokerIds.includes(id)) return;
+      if (world.brokerIds.length <= world.parameters.brokers) this.addBroker();
       await this.#move(admin, { kind: 'drain', brokers: [id] }, throttle);
       if (attempts++ > 0 || !abandon()) world.setDeployed(`b${id}`, false);
       while (world.control.isRegistered(id) && !world.brokerIds.includes(id)) await this.#pause();
