@@ -4,6 +4,7 @@ import { lz4FrameContentBytes, lz4InJavaScript } from './lz4-frame.ts';
 import { optionalModule } from './native-module.ts';
 import { snappyInJavaScript } from './snappy-block.ts';
 import { compressXerial, type SnappyBlocks, uncompressSnappy } from './snappy-framing.ts';
+import { noteContent } from './temporary-content.ts';
 import { zlibOutput } from './zlib-output.ts';
 import { decompressZstd } from './zstd-decoder.ts';
 
@@ -61,7 +62,7 @@ export function decompress(
 ): Uint8Array {
   if (compression === 'none') return bytes;
   try {
-    return decompressWith(compression, bytes, maxBytes);
+    return noteContent(decompressWith(compression, bytes, maxBytes));
   } catch (error) {
     if (error instanceof RecordError) throw error;
     if ((error as { code?: string }).code === 'ERR_BUFFER_TOO_LARGE') {

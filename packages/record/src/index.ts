@@ -8,6 +8,7 @@ export * from './errors.ts';
 export * from './record-frames.ts';
 export * from './record-reader.ts';
 export * from './sequence-number.ts';
+export { withTemporaryContent } from './temporary-content.ts';
 export * from './transaction-marker.ts';
 export * from './validate-batch.ts';
 export * from './varint.ts';

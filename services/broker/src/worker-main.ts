@@ -1,4 +1,5 @@
 /** The entry file of the broker's worker threads. Each thread loads its imports anew, so they are kept small. */
+import { withTemporaryContent } from '@naru/record';
 import { serveTasks } from '@naru/runtime/serve-tasks';
 import { digestTask } from './backup/digest-task.ts';
 import { matchTopicsTask } from './groups/coordinator/match-topics-task.ts';
@@ -9,7 +10,7 @@ import { copyLettersTask } from './shares/dead-letters/letter-format.ts';
 import { readExcerptTask } from './shares/excerpts/read-excerpt.ts';
 import { readKeysTask } from './shares/keys/read-keys.ts';
 
-serveTasks([
+const tasks = [
   mapKeysTask,
   filterBatchesTask,
   checkBatchTask,
@@ -19,4 +20,6 @@ serveTasks([
   readExcerptTask,
   digestTask,
   matchTopicsTask,
-]);
+];
+
+serveTasks(tasks, withTemporaryContent);

@@ -59,6 +59,14 @@ export const memoryMutants: readonly Mutant[] = [
     file: `${service}memory-limit.ts`,
   },
   {
+    name: 'leave-decompressed-records-to-the-collector',
+    file: 'services/broker/src/worker-main.ts',
+    line: 'serveTasks(tasks, withTemporaryContent);',
+    wrong: 'serveTasks(tasks);',
+    guard,
+    test: 'services/broker/src/worker-main.test.ts',
+  },
+  {
     name: 'keep-points-in-the-heap',
     file: 'services/broker/src/backup/core/point-partitions.ts',
     line: 'const partitions = new PackedMap(packing);',

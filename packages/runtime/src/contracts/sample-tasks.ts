@@ -1,5 +1,7 @@
 /** Tasks for tests. On a worker thread, this file is also their program. */
+import { getHeapStatistics } from 'node:v8';
 import { isMainThread, threadId } from 'node:worker_threads';
+import { collectGarbage } from '../node/collect-garbage.ts';
 import { serveTasks } from '../node/serve-tasks.ts';
 import type { Task, TaskMemory } from '../workers/task.ts';
 
@@ -30,7 +32,16 @@ export const exhaustHeap = sample('exhaust-heap', (_: undefined) => {
   return kept.length;
 });
 
+/** Leaves a dead buffer that only a full collection frees. Returns the size of the thread's buffers before that. */
+export const litter = sample('litter', (bytes: number) => {
+  const beforeBytes = getHeapStatistics().external_memory;
+  const buffer = Buffer.alloc(bytes);
+  collectGarbage('young');
+  collectGarbage('young');
+  return beforeBytes + (buffer[0] as number);
+});
+
 /** Blocks its thread until the first element is no longer 0. */
 export const waitFor = sample('wait-for', (gate: Int32Array) => Atomics.wait(gate, 0, 0));
 
-if (!isMainThread) serveTasks([sort, append, fail, whichThread, exit, exhaustHeap, waitFor]);
+if (!isMainThread) serveTasks([sort, append, fail, whichThread, exit, exhaustHeap, litter, waitFor]);

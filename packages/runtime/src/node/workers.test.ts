@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { append, exhaustHeap, exit, sort, waitFor, whichThread } from '../contracts/sample-tasks.ts';
+import { append, exhaustHeap, exit, litter, sort, waitFor, whichThread } from '../contracts/sample-tasks.ts';
 import { TaskMemory, workersOf } from '../workers/index.ts';
 import { nodeTimers } from './timers.ts';
 import { createNodeWorkers } from './workers.ts';
@@ -18,6 +18,12 @@ test('a task that exhausts the heap ends only its thread', async () => {
     ...died,
     cause: { code: 'ERR_WORKER_OUT_OF_MEMORY' },
   });
+});
+
+test('a thread keeps its dead buffers within their limit, also if they are old', async () => {
+  const workers = createNodeWorkers({ threadsMax: 1, idleMs: 100, garbageBytesMax: 2_500_000 });
+  const sizes = await Promise.all(Array.from({ length: 12 }, () => workers.run(litter, 1_000_000)));
+  expect(Math.max(...sizes) - Math.min(...sizes)).toBeLessThan(4_000_000);
 });
 
 test('a thread is kept while it has work, and exits when it is idle', async () => {
