@@ -351,6 +351,7 @@ const queues: Recipes = {
     },
     lengths: { offsets: 2_000 },
   }),
+  ListBlockedKeys: { values: { groupId: 'queue', maxKeys: 100 } },
   AlterShareGroupOffsets: { values: { groupId: 'idle-queue' } },
   DeleteShareGroupOffsets: {
     values: { groupId: 'idle-queue' },

@@ -217,6 +217,7 @@ export const cases: Cases = {
     options: { ...selection, after: [{ ...first, offset: 0n }], limit: [1, 0], includeRecords: flag },
   },
   retryDeadJobs: { scene: 'queue', args: ['jobs'], always: first, options: selection },
+  listBlockedKeys: { scene: 'queue', args: ['jobs'], options: { topic: [topic], limit: [1, 0], includeRecords: flag } },
   listGroupLosses: { scene: 'queue', args: ['jobs'] },
   clearGroupLosses: { scene: 'queue', args: ['jobs'] },
 

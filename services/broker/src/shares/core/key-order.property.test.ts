@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { ackTypes, type shareState } from '@naru/rpc';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -169,6 +170,26 @@ class World extends Queue {
     expect(this.state.progress(this.end).lag, 'Q1').toBe(this.unfinished.size);
   }
 
+  /** Each indexed job without a turn is counted once, behind the first job of its key that has one. */
+  checkLines(): void {
+    const { order, nextOffset } = this.state;
+    if (order === undefined || this.retried.size > 0) return;
+    const jobs = [...this.log.keys()].filter(
+      (at) => at >= this.logStart && at < nextOffset && !order.unindexed.has(at),
+    );
+    const expected = new Map<unknown, number>();
+    for (const hash of jobs.filter((at) => this.unfinished.has(at) && !order.hasTurn(at)).map((at) => this.log.get(at)))
+      expected.set(hash, (expected.get(hash) ?? 0) + 1);
+    for (const { offset, waitingJobs, lastOffset } of order.lines(this.logStart)) {
+      const hash = this.log.get(offset);
+      assert(waitingJobs === expected.get(hash) && expected.delete(hash) && this.log.get(lastOffset) === hash);
+      assert(
+        order.hasTurn(offset) && !jobs.some((at) => at < offset && this.log.get(at) === hash && order.hasTurn(at)),
+      );
+    }
+    assert.equal(expected.size, 0);
+  }
+
   /** Q7: once everything is stored, read and due, every job that has a turn is delivered. */
   fill(): void {
     this.advance(10);
@@ -196,6 +217,7 @@ test('Q9: exactly the first unfinished jobs of each key are delivered, and no jo
     for (const [name, a, b] of all) {
       world[name](a, b);
       world.advance(1);
+      world.checkLines();
     }
     for (world.fill(); world.running.size > 0; world.fill()) while (world.running.size > 0) world.acknowledge(0, 0);
     expect([...world.durable]).toEqual([]);
