@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { PostponeError } from '@naru/client';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { launcher } from '../harness/processes.ts';
 import { createTopic } from '../harness/topics.ts';
@@ -55,6 +56,8 @@ test("kafka-share-groups.sh prints what Kafka's tool prints, over both protocols
 test.for([
   ['--delete --group plain --group busy', /'plain' could not be deleted.*\n.*'busy' could not be deleted/],
   ['--delete --all-groups --dry-run', /--dry-run needs --reset-offsets/],
+  ['--delete --group busy --keys', /--keys needs --describe/],
+  ['--describe --group busy --keys 101', /at most 100 keys/],
   ['--describe --group absent', /'absent' cannot be described/],
   ['--reset-offsets --group busy --topic u --to-latest --execute', /is not empty/],
   ['--reset-offsets --group plain --topic t --to-latest --dry-run', /is not a share group/],
@@ -98,4 +101,36 @@ test('the consumer returns a record that it cannot print, unless it is told to r
   expect(await consume(`${flags} --reject-message-on-error --max-messages 5`)).toMatchObject({ status: 0, stdout: '' });
   expect(await countsOf('console-share-consumer')).toMatchObject({ waiting: 0, dead: 5 });
   expect(await consume('--timeout-ms 300')).toMatchObject({ status: 0, stderr: 'Processed a total of 0 messages\n' });
+});
+
+test('--keys names the keys that hold up the most jobs, and leads to the blocking record', async () => {
+  await createTopic(cluster.client, { name: 'steps', partitions: 1 });
+  await cluster.client
+    .producer()
+    .sendMany([...'abbbacc'].map((key, i) => ({ topic: 'steps', key, value: `job ${i}` })));
+  await using _worker = cluster.client.worker({ groupId: 'shop', topics: ['steps'], orderBy: 'key' }, () => {
+    throw new PostponeError(3_600_000);
+  });
+  await vi.waitUntil(async () => (await countsOf('shop'))?.delayed === 3, 60_000);
+  const { status, stdout, stderr } = await groups('--describe --group shop --keys 2');
+  expect([
+    status,
+    stdout
+      .replace(/\d+s|\S+Z/g, 'TIME')
+      .replace(/ +/g, ' ')
+      .trim()
+      .split('\n'),
+  ]).toEqual([
+    0,
+    [
+      "Jobs of the share group 'shop' that wait for their keys: 4",
+      '',
+      'TOPIC PARTITION WAITING OFFSET STATE DELIVERIES AGE MEMBER NEXT-ATTEMPT KEY',
+      'steps 0 2 1 postponed 0 TIME - TIME "b"',
+      'steps 0 1 0 postponed 0 TIME - TIME "a"',
+    ],
+  ]);
+  const [, tool = '', flags = ''] = /run (\S+) with (.*)/.exec(stderr) ?? [];
+  expect((await cluster.run(tool, flags.split(' '))).stdout).toBe('job 1\n');
+  expect((await groups('--describe --group busy --keys')).stdout).toContain('does not order its jobs by key');
 });

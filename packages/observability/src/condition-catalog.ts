@@ -456,7 +456,8 @@ const catalog = {
     of: ['broker'],
     severity: 'warning',
     why: 'For 30 seconds, new records have waited because a share partition has too many locked or unfinished records, or too many that wait for their keys.',
-    remedy: 'Repair the failing jobs of the group, or raise its `share.partition.max.record.locks`.',
+    remedy:
+      "Repair the failing jobs of the group, or raise its `share.partition.max.record.locks`. The group's page and `naru share-groups --describe --keys --group GROUP` name the jobs that block keys.",
   },
   'share-progress-blocked': {
     of: ['broker'],

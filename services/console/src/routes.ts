@@ -5,6 +5,7 @@ import type { BrokerView } from './broker-view.ts';
 import { changeRoutes } from './change/change-routes.ts';
 import type { ClientPool } from './client-pool.ts';
 import { aclList, quotaList, userList } from './cluster/access-control.ts';
+import { blockedKeys } from './cluster/blocked-keys.ts';
 import { deadJobPage } from './cluster/dead-jobs.ts';
 import { LogSizes } from './cluster/extents.ts';
 import { groupDetail, groupHistory, groupPage, groupsOfTopic } from './cluster/groups.ts';
@@ -73,6 +74,7 @@ export function apiRoutes(broker: BrokerView, clients: ClientPool): ApiRoute[] {
     get('group', describeGroup, groupDetail),
     get('group/history', describeGroup, groupHistory),
     get('group/dead-jobs', describeGroup, deadJobPage),
+    get('group/blocked-keys', describeGroup, blockedKeys),
     get('transactions', 'per-item', transactionPage),
     get('transactions/hanging', describeCluster, (request) => hanging.list(request)),
     ...changeRoutes(broker, hanging, registry, serviceTopics),

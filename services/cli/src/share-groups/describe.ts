@@ -5,6 +5,7 @@ import { warnOfLosses } from '../consumer-groups/losses.ts';
 import { partitionName, sortedPartitions } from '../partitions.ts';
 import { printTable } from '../table.ts';
 import type { Values } from './flags.ts';
+import { printKeys } from './keys.ts';
 
 /** The width is that of `printTable`. */
 type Column<Row> = readonly [title: string, width: number, cell: (row: Row) => unknown];
@@ -15,6 +16,7 @@ export async function describeAll(admin: Admin, groupIds: readonly string[], val
   for (const group of await admin.describeShareGroups(groupIds, { timeoutMs: timeoutOf(values) })) {
     const { groupId, error, state } = group;
     if (error !== undefined) problems.push(`Share group '${groupId}' cannot be described: ${error.message}`);
+    else if (values.keys !== undefined) problems.push(...(await printKeys(admin, groupId, values)));
     else if (values.members || values.state !== undefined) {
       if (state === 'Empty') process.stderr.write(`\nShare group '${groupId}' has no active members.\n`);
       (values.members ? printMembers : printState)(group, values);

@@ -7,6 +7,11 @@ export const flags = {
     ...groupFlags.topic,
     doc: 'With --reset-offsets: a topic, or some of its partitions; with --delete-offsets: a topic',
   },
+  keys: {
+    kind: 'optional',
+    value: 'count',
+    doc: 'With --describe: show the keys that hold up the most jobs (20, at most 100), and the job that blocks each',
+  },
   'all-topics': { kind: 'switch', doc: 'With --reset-offsets: all topics that the group has read' },
   'reset-offsets': { kind: 'switch', doc: 'Set the start offsets of a group without members' },
   'delete-offsets': { kind: 'switch', doc: 'Delete the progress in some topics of a group without members' },

@@ -1,6 +1,7 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import { ScheduleChanges } from '../schedules/schedule-changes.ts';
 import { AclAdmin } from './acl-admin.ts';
+import { BlockedKeyAdmin } from './blocked-key-admin.ts';
 import { CallRunner } from './call-runner.ts';
 import { ClusterAdmin } from './cluster-admin.ts';
 import { ConfigAdmin } from './config-admin.ts';
@@ -19,6 +20,7 @@ import { UserAdmin } from './user-admin.ts';
 
 function createParts(admin: BasicCalls, cluster: Cluster) {
   const groupAdmin = new GroupAdmin(cluster);
+  const shareOffsetAdmin = new ShareOffsetAdmin(groupAdmin);
   return {
     cluster,
     calls: new CallRunner(cluster),
@@ -27,8 +29,9 @@ function createParts(admin: BasicCalls, cluster: Cluster) {
     featureAdmin: new FeatureAdmin(cluster),
     configAdmin: new ConfigAdmin(cluster),
     groupAdmin,
-    shareOffsetAdmin: new ShareOffsetAdmin(groupAdmin),
-    deadJobAdmin: new DeadJobAdmin(cluster, groupAdmin),
+    shareOffsetAdmin,
+    deadJobAdmin: new DeadJobAdmin(cluster, shareOffsetAdmin),
+    blockedKeyAdmin: new BlockedKeyAdmin(cluster, shareOffsetAdmin),
     placementAdmin: new PlacementAdmin(cluster),
     logAdmin: new LogAdmin(cluster),
     permissionAdmin: new PermissionAdmin(cluster),

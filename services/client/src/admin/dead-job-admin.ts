@@ -1,17 +1,15 @@
-import { errorCodes } from '@naru/kafka-protocol';
 import { shareMethods, type shares, type UnaryMethod } from '@naru/rpc';
 import type { Cluster } from '../cluster/cluster.ts';
 import { KafkaError } from '../errors.ts';
-import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { checkOptions, isCount, isListOf, isPartition, isText, mustBe } from '../usage.ts';
 import { checkGroup } from './admin-usage.ts';
 import type { TimeLimit } from './call-runner.ts';
 import { readRecordsAt } from './dead-job-records.ts';
 import type { DeadJob, DeadJobSelection, ListDeadJobsOptions, RetriedJobs } from './dead-job-results.ts';
-import { type GroupAdmin, toError } from './group-admin.ts';
+import { toError } from './group-admin.ts';
 import { callOptions } from './ignored-arguments.ts';
-import { ShareOffsetAdmin } from './share-offset-admin.ts';
+import { comparePartitions, type ShareOffsetAdmin } from './share-offset-admin.ts';
 
 /** The limit of the brokers. */
 const jobsPerRequest = 2_000;
@@ -28,11 +26,11 @@ interface Scan {
 /** Lists and retries the dead jobs of share groups at the leaders of their partitions. */
 export class DeadJobAdmin {
   readonly #cluster: Cluster;
-  readonly #groups: GroupAdmin;
+  readonly #offsets: ShareOffsetAdmin;
 
-  constructor(cluster: Cluster, groups: GroupAdmin) {
+  constructor(cluster: Cluster, offsets: ShareOffsetAdmin) {
     this.#cluster = cluster;
-    this.#groups = groups;
+    this.#offsets = offsets;
   }
 
   async list(groupId: string, options: ListDeadJobsOptions, limit: TimeLimit): Promise<DeadJob[]> {
@@ -44,7 +42,7 @@ export class DeadJobAdmin {
     const jobs: DeadJob[] = [];
     for (const scan of await this.#scans(groupId, options, limit)) {
       const { place, deadlineMs } = scan;
-      const order = after === undefined ? 1 : compare(place, after);
+      const order = after === undefined ? 1 : comparePartitions(place, after);
       if (order < 0) continue;
       for await (const page of this.#pages(scan, order === 0 ? Number(after?.offset) + 1 : 0, countMax - jobs.length)) {
         const offsets = includeRecords ? page.map(({ offset }) => offset) : [];
@@ -103,22 +101,10 @@ export class DeadJobAdmin {
     }
   }
 
-  /** Returns the selected partitions in order. A misspelled name must not look like a queue without dead jobs. */
   async #scans(groupId: string, selection: DeadJobSelection, limit: TimeLimit): Promise<Scan[]> {
-    const { topic, partition } = selection;
-    const places = (await new ShareOffsetAdmin(this.#groups).list(groupId, {}, limit))
-      .filter((one) => one.topic === (topic ?? one.topic) && one.partition === (partition ?? one.partition))
-      .map((one) => ({ topic: one.topic, partition: one.partition }));
-    if (places.length === 0) {
-      const [group] = await this.#groups.describeShares([groupId], limit);
-      if (group?.error !== undefined) throw group.error;
-    }
-    if (places.length === 0 && topic !== undefined) {
-      const name = partition === undefined ? topic : `${topic}-${partition}`;
-      const message = `the group ${groupId} has not read ${name}, or the client may not describe that topic`;
-      throw errorFromCode(errorCodes.UNKNOWN_TOPIC_OR_PARTITION, message, { topic });
-    }
-    return places.sort(compare).map((place) => ({ groupId, place, selection, deadlineMs: limit.deadlineMs() }));
+    const selected = await this.#offsets.select(groupId, selection, limit);
+    const places = selected.map(({ topic, partition }) => ({ topic, partition }));
+    return places.map((place) => ({ groupId, place, selection, deadlineMs: limit.deadlineMs() }));
   }
 
   async #atLeader<Request, Response extends shares.RetryDeadJobsResponse>(
@@ -140,11 +126,6 @@ export class DeadJobAdmin {
       },
     );
   }
-}
-
-function compare(a: TopicPartition, b: TopicPartition): number {
-  if (a.topic === b.topic) return a.partition - b.partition;
-  return a.topic < b.topic ? -1 : 1;
 }
 
 function isOffset(value: unknown): boolean {

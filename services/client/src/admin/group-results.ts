@@ -1,6 +1,7 @@
 import type { KafkaError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 
+export type * from './blocked-key-results.ts';
 export type * from './dead-job-results.ts';
 
 /** Group states, with Kafka's names. A streams group that waits for its topics is `Assigning`. */

@@ -1,6 +1,8 @@
+import { errorCodes } from '@naru/kafka-protocol';
 import { shareMethods, type shares, type UnaryMethod } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
 import { wireOffset } from '../consumer/groups/offset-commits.ts';
+import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { checkPartitions } from '../usage.ts';
 import { checkGroup, checkNames } from './admin-usage.ts';
@@ -28,6 +30,27 @@ export class ShareOffsetAdmin {
     });
     const results = await this.#call(shareMethods.describeShareGroupOffsets, { groupId, topics }, limit);
     return inOrderOf(partitions ?? results, results).map(progressOf);
+  }
+
+  /** Returns the selected partitions in order. A misspelled name must not look like a queue without such jobs. */
+  async select(
+    groupId: string,
+    { topic, partition }: { readonly topic?: string | undefined; readonly partition?: number | undefined },
+    limit: TimeLimit,
+  ): Promise<ShareGroupOffset[]> {
+    const places = (await this.list(groupId, {}, limit)).filter(
+      (one) => one.topic === (topic ?? one.topic) && one.partition === (partition ?? one.partition),
+    );
+    if (places.length === 0) {
+      const [group] = await this.#groups.describeShares([groupId], limit);
+      if (group?.error !== undefined) throw group.error;
+    }
+    if (places.length === 0 && topic !== undefined) {
+      const name = partition === undefined ? topic : `${topic}-${partition}`;
+      const message = `the group ${groupId} has not read ${name}, or the client may not describe that topic`;
+      throw errorFromCode(errorCodes.UNKNOWN_TOPIC_OR_PARTITION, message, { topic });
+    }
+    return places.sort(comparePartitions);
   }
 
   async alter(groupId: string, changes: readonly GroupOffsetChange[], limit: TimeLimit): Promise<GroupOffsetOutcome[]> {
@@ -62,6 +85,11 @@ export class ShareOffsetAdmin {
     if (error !== undefined) throw error;
     return response.results;
   }
+}
+
+export function comparePartitions(a: TopicPartition, b: TopicPartition): number {
+  if (a.topic === b.topic) return a.partition - b.partition;
+  return a.topic < b.topic ? -1 : 1;
 }
 
 function inOrderOf(asked: readonly TopicPartition[], results: shares.ShareOffsetResult[]): shares.ShareOffsetResult[] {

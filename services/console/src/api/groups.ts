@@ -127,3 +127,30 @@ export interface LetterView {
   readonly offset: number;
   readonly error: string;
 }
+
+/** `GET group/blocked-keys?id=GROUP`. */
+export interface BlockedKeysView {
+  /** The ten keys with the most waiting jobs. */
+  readonly keys: readonly BlockedKeyView[];
+  /** The jobs that are known to wait, for all keys. */
+  readonly waiting: number;
+  /** Null if it is not known whether the group orders its jobs. */
+  readonly isOrdered: boolean | null;
+  /** Why keys may be missing, and their counts too low. */
+  readonly gaps: readonly { readonly reason: 'unread' | 'limit' | 'idle' | 'error'; readonly message: string }[];
+}
+
+/** The place, the state and the times are those of the job that blocks the key. */
+export interface BlockedKeyView extends JobPlace {
+  /** The beginning of the key. If it is absent, `keyProblem` says why. */
+  readonly key?: Content;
+  readonly keyProblem?: string;
+  readonly waiting: number;
+  readonly isLowerBound: boolean;
+  readonly state: 'ready' | 'running' | 'postponed' | 'awaiting-retry' | 'awaiting-letter' | 'finishing';
+  readonly deliveryCount: number;
+  readonly memberId: string | null;
+  readonly nextAttemptMs: number | null;
+  /** Null unless the record could be read. */
+  readonly timestampMs: number | null;
+}

@@ -11,7 +11,7 @@ const limits = {
   locked: 'its members hold the maximum number of locks; raise share.partition.max.record.locks of the group',
   unfinished: 'too many records wait for a retry or a dead letter; correct the cause of the failures',
   'look-ahead':
-    'the leader cannot look past the jobs that wait for their keys; correct the slow or failing jobs, or raise a small heap',
+    'the leader cannot look past the jobs that wait for their keys; correct the slow or failing jobs, which naru share-groups --describe --keys names, or raise a small heap',
 };
 
 export function inspectShares(

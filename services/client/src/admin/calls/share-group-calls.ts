@@ -1,6 +1,7 @@
 import type { TopicPartition } from '../../topic-partition.ts';
 import type { AdminCallOptions } from '../admin-options.ts';
 import { partsOf } from '../admin-parts.ts';
+import type { BlockedKeyList, ListBlockedKeysOptions } from '../blocked-key-results.ts';
 import type { DeadJob, DeadJobSelection, ListDeadJobsOptions, RetriedJobs } from '../dead-job-results.ts';
 import { applies, reads } from '../declared-call.ts';
 import type {
@@ -71,6 +72,15 @@ export abstract class ShareGroupCalls {
   retryDeadJobs(groupId: string, selection: DeadJobSelection = {}): Outcomes<RetriedJobs> {
     const { calls, deadJobAdmin } = partsOf(this);
     return calls.change(applies('retryDeadJobs'), selection, (limit) => deadJobAdmin.retry(groupId, selection, limit));
+  }
+
+  /**
+   * Lists the keys that hold up the most jobs of an ordered share group, each with the job that blocks it. A partition
+   * whose leader is not available is reported in `gaps`, and does not fail the call. Needs Naru's protocol.
+   */
+  listBlockedKeys(groupId: string, options: ListBlockedKeysOptions = {}): Promise<BlockedKeyList> {
+    const { calls, blockedKeyAdmin } = partsOf(this);
+    return calls.run(reads('listBlockedKeys'), options, (limit) => blockedKeyAdmin.list(groupId, options, limit));
   }
 
   /** An alias of `deleteGroups`, as in Java's Admin. */

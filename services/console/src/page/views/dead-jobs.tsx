@@ -21,9 +21,9 @@ import {
 import { useApi } from '../use-api.ts';
 import { Change } from './change.tsx';
 
-const nameOf = ({ topic, partition, offset }: DeadJobView): string => `${topic}-${partition} at ${offset}`;
+export const nameOf = ({ topic, partition, offset }: JobPlace): string => `${topic}-${partition} at ${offset}`;
 const keyOf = ({ topic, partition, offset }: DeadJobView): string => `${topic}:${partition}:${offset}`;
-const recordHref = ({ topic, partition, offset }: JobPlace): string =>
+export const recordHref = ({ topic, partition, offset }: JobPlace): string =>
   `${topicHref(topic)}/messages${queryOf({ partition, from: 'offset', at: offset })}`;
 
 const columns: readonly Column<DeadJobView>[] = [

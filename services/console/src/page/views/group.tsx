@@ -21,6 +21,7 @@ import {
   textIn,
 } from '../ui/index.ts';
 import { useApi, useMay } from '../use-api.ts';
+import { BlockedKeys } from './blocked-keys.tsx';
 import { Change } from './change.tsx';
 import { DeadJobs } from './dead-jobs.tsx';
 import { Losses, LossNotices } from './group-losses.tsx';
@@ -67,6 +68,7 @@ export function Group({ id }: { readonly id: string }): VNode {
             {data.share && <QueueSummary {...data} />}
             <Summary {...data} />
             {data.losses.length > 0 && <Losses {...data} mayClear={mayChange} />}
+            {data.share && data.lag !== 0 && <BlockedKeys key={`keys of ${id}`} id={id} />}
             {retryable > 0 && <DeadJobs key={id} group={data} count={retryable} mayRetry={mayChange} />}
             <Loaded from={history}>
               {({ timesMs, series }) => (

@@ -23,7 +23,7 @@ export function QueueSummary({ offsets, share }: GroupDetail): VNode {
         <Notice tone="warning">{`Dead letters are waiting, because ${share.deadLetterProblem}.`}</Notice>
       )}
       <Stats>
-        <Stat label="Waiting" note="ready for a member">
+        <Stat label="Waiting" note="for a member or a key">
           {numberText(total('waiting'))}
         </Stat>
         <Stat label="Running" note="locked by a member">
