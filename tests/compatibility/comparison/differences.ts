@@ -534,4 +534,24 @@ export const differences: readonly Difference[] = [
     wrongBecause: 'The description declared the type long for a text that cannot be parsed as one.',
     claims: [{ probe: 'apply', key: 'described number', before: '6.048e+08', after: '604800000' }],
   },
+  {
+    since: '0.9.0',
+    kind: 'corrected result',
+    summary: 'What the callback of `send` or `commitAsync` throws after an error is an uncaught exception.',
+    wrongBecause: 'A relay that ended in 0.7.0 continued without its records, committed them, and exited with 0.',
+    claims: [{ probe: 'producers', key: /callback: (?:throws|rejects) .*/, before: 'continues', after: 'ends' }],
+  },
+  {
+    since: '0.9.0',
+    kind: 'corrected result',
+    summary: 'A write that `producer.stream()` rejects is not sent.',
+    wrongBecause: 'Writes were reported as rejected, and stored.',
+    claims: [
+      {
+        probe: 'producers',
+        key: /stream: .*/,
+        rewrite: (before) => before.replace(/^(\d+) resolved, \d+ stored$/, '$1 resolved, $1 stored'),
+      },
+    ],
+  },
 ];
