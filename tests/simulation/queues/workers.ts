@@ -22,6 +22,7 @@ export interface WorkerContext {
 const jobShares = { flaky: 0.08, failing: 0.015, invalid: 0.03, slow: 0.01, hanging: 0.002, stalling: 0.003 } as const;
 /** In their first run on a machine, these jobs postpone themselves, pause their worker or begin its one outage. */
 const waitingShares = { postponing: 0.03, pausing: 0.005, outage: 0.02 } as const;
+const stuckMsMax = 5_000;
 type JobKind = keyof typeof jobShares | keyof typeof waitingShares | 'poison' | 'plain';
 
 /** A machine that runs the SDK's worker. */
@@ -36,6 +37,7 @@ export class QueueWorker {
   /** The runs of each job on this machine, because a postponement does not raise `attempt`. */
   readonly #runs = new Map<string, number>();
   #outageUntilMs: number | undefined;
+  #stuckSinceMs: number | undefined;
   #worker: Worker | undefined;
   /** The supervisor does not start the process before this time. */
   #downUntilMs = 0;
@@ -52,6 +54,7 @@ export class QueueWorker {
 
   supervise(): void {
     const { world, parameters, topics, runLog, checker, fail } = this.#context;
+    if (this.node.alive) this.#restartIfStuck();
     if (this.node.alive || world.sim.nowMs < this.#downUntilMs) return;
     const { protocol, concurrency } = this.#own;
     const runtime = this.node.restart();
@@ -92,6 +95,14 @@ export class QueueWorker {
 
   describe(): string {
     return `${this.node.name} ${this.#own.protocol} ${this.node.alive ? JSON.stringify(this.#worker?.health()) : 'is down'}`;
+  }
+
+  /** A key waits for good once its job hangs in every worker. The operator then follows the worker's report. */
+  #restartIfStuck(): void {
+    const { nowMs } = this.#context.world.sim;
+    const { reason = '', status } = this.#worker?.health() ?? {};
+    this.#stuckSinceMs = reason.includes('has not returned') ? (this.#stuckSinceMs ?? nowMs) : undefined;
+    if (status === 'stable' && nowMs - (this.#stuckSinceMs ?? nowMs) >= stuckMsMax) this.close(1_000);
   }
 
   async #run(record: ConsumerRecord, attempt: number): Promise<void> {

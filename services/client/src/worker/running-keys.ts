@@ -49,13 +49,14 @@ export class RunningKeys {
     if (job.turn === undefined || key === undefined || key.jobs.length < job.turn.limit) return false;
     const nowMs = this.#cluster.nowMs();
     key.blockedSinceMs ??= nowMs;
-    const waitedMs = nowMs - key.blockedSinceMs;
-    const delayMs = Math.ceil(Math.max(delay.minMs, Math.min(delay.maxMs, delay.part * waitedMs)));
+    const { blockedSinceMs } = key;
+    const delayMs = Math.ceil(Math.max(delay.minMs, Math.min(delay.maxMs, delay.part * (nowMs - blockedSinceMs))));
     job.acknowledge(ackTypes.postpone, delayMs);
     const describe = (): string | undefined => {
       const [running] = key.jobs;
-      const wait = `has held up the next job of its key for ${formatMs(waitedMs)}`;
-      return running && `the handler of ${running} has not returned, and ${wait}: stop when the signal aborts`;
+      const wait = `has held up the next job of its key for ${formatMs(this.#cluster.nowMs() - blockedSinceMs)}`;
+      const fix = 'restart the worker, and let its handlers stop when their signal aborts';
+      return running && `the handler of ${running} has not returned, and ${wait}: ${fix}`;
     };
     this.#cluster.problems.report('running key', describe);
     return true;
