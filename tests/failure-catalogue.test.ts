@@ -54,8 +54,8 @@ const cites = (text: string, row: number): boolean =>
 const withoutCode = [14, 19, 95];
 
 describe('docs/internals/failure-catalogue.md', () => {
-  test('has rows 1 to 121 in order', () => {
-    expect(rows.map(({ row }) => row)).toEqual(Array.from({ length: 121 }, (_, i) => i + 1));
+  test('has rows 1 to 122 in order', () => {
+    expect(rows.map(({ row }) => row)).toEqual(Array.from({ length: 122 }, (_, i) => i + 1));
   });
 
   test.each(rows)('row $row has a source, a rule, code and a guard', ({ fields }) => {
