@@ -14,17 +14,32 @@ import { serverVariables, type Target, targetOf } from './workers.ts';
 const ordered = { orderBy: 'key' } as const;
 
 export async function benchQueueShapes(options: LoadOptions): Promise<Figure[]> {
+  return [
+    ...(await onNewServer((target, client) => benchLayouts(options, target, client))),
+    ...(await onNewServer((target, client) => benchWidth(options, target, client, 'two keys'))),
+    ...(await onNewServer((target, client) => benchWidth(options, target, client, 'one key'))),
+  ];
+}
+
+/** Each run leaves a group with thousands of share partitions behind, which lengthen the server's collections. */
+async function onNewServer(measure: (target: Target, client: Client) => Promise<Figure[]>): Promise<Figure[]> {
   await using server = new Server(serverVariables);
   const target = await targetOf(server);
   await using client = new Client({ bootstrapServers: target.bootstrapServers, logger: false });
-  return [...(await benchLayouts(options, target, client)), ...(await benchWidth(options, target, client))];
+  return await measure(target, client);
 }
 
-async function benchWidth({ scale, runs }: LoadOptions, target: Target, client: Client): Promise<Figure[]> {
+async function benchWidth(
+  { scale, runs }: LoadOptions,
+  target: Target,
+  client: Client,
+  keys: 'two keys' | 'one key',
+): Promise<Figure[]> {
   const partitions = Math.ceil(2_000 * scale);
-  await createTopic(client, { name: 'wide', partitions, replicationFactor: 1 });
+  const topic = 'wide';
   await createTopic(client, { name: 'other', partitions: 1, replicationFactor: 1 });
-  await addJobs(client, 'wide', 2 * partitions, partitions, String);
+  await createTopic(client, { name: topic, partitions, replicationFactor: 1 });
+  await addJobs(client, topic, 2 * partitions, partitions, keys === 'one key' ? () => 'key' : String);
   await using producer = client.producer({ lingerMs: 0 });
   const run = (own?: Partial<Work>) => async (): Promise<Record<'cpuSeconds' | 'longestMs', number>> => {
     let [isWorking, longestMs] = [true, 0];
@@ -36,7 +51,7 @@ async function benchWidth({ scale, runs }: LoadOptions, target: Target, client: 
       }
     };
     const drain = (): Promise<unknown> =>
-      work(target, { topic: 'wide', jobs: 2 * partitions, concurrency: 10, ...own }).finally(() => {
+      work(target, { topic, jobs: 2 * partitions, concurrency: 10, ...own }).finally(() => {
         isWorking = false;
       });
     const { cpuSeconds } = await costOf(target.pids, () => Promise.all([write(), drain()]));
@@ -45,9 +60,10 @@ async function benchWidth({ scale, runs }: LoadOptions, target: Target, client: 
   const measurements = { control: run(), own: run(ordered) };
   await mediansOf(1, measurements);
   const { control, own } = await mediansOf(runs, measurements);
+  const name = `two jobs with ${keys} in each of 2,000 partitions`;
   return [
-    compared("Server's CPU time for two jobs in each of 2,000 partitions", 's', own.cpuSeconds, control.cpuSeconds, 2),
-    compared('Longest write to another topic meanwhile', 'ms', own.longestMs, control.longestMs, 2),
+    compared(`Server's CPU time for ${name}`, 's', own.cpuSeconds, control.cpuSeconds, 2),
+    compared(`Longest write to another topic meanwhile, with ${keys}`, 'ms', own.longestMs, control.longestMs, 2),
   ];
 }
 
