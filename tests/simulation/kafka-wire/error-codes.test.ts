@@ -37,7 +37,13 @@ function codesIn(part: unknown): number[] {
 /** Returns lines such as `Heartbeat NONE`. `during` runs while the requests are in flight. */
 async function askEverything(brokerIds: readonly number[], during?: () => void): Promise<Set<string>> {
   const producer = { producerId: 77, producerEpoch: 0, baseSequence: 0 };
-  const samples = kafkaSamples(idOf(topic), batch(1, { producer }));
+  const usual = kafkaSamples(idOf(topic), batch(1, { producer }));
+  // A commit to the usual group is refused without a write if a sample that joins this group arrives first.
+  const commits = (usual.OffsetCommit ?? []).flatMap((sample) => [
+    sample,
+    { ...sample, request: { ...(sample.request as object), groupId: 'without-members' } },
+  ]);
+  const samples: typeof usual = { ...usual, OffsetCommit: commits };
   const connections = brokerIds.flatMap((id) =>
     served.flatMap(({ api, version }) =>
       (samples[api.name] ?? []).map(async (sample) => {

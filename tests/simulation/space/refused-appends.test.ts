@@ -37,7 +37,8 @@ async function stage(moments: readonly Moment[], seed: number) {
   const cluster = await SmallDisks.start({ seed, diskBytes: moments.map(() => 600_000_000), brokerConfig });
   const { sim } = cluster;
   const workload = new Workload(hostsOf(cluster), 2);
-  workload.hasRandomTiming = seed > 1;
+  // The retried records race with a deletion in every seed.
+  workload.hasRandomTiming = true;
   await workload.prepare();
   for (let i = 0; i < 8; i++) await sim.complete(workload.send());
   await sim.runFor(2_000);
