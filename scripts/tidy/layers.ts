@@ -236,6 +236,7 @@ export const layers: Readonly<Record<string, Layer>> = {
     within: 'anything',
     node: ['node:async_hooks'],
   },
+  'services/client/src/rules': { packages: [] },
   'services/client/src/files': {
     packages: ['config'],
     within: ['errors.ts', 'logger.ts'],

@@ -1,6 +1,6 @@
 import { ConfigError } from './errors.ts';
 import { type Conversion, checkRestored, exactText, exactValue } from './json-exact.ts';
-import { withOwnBytes } from './serialization/own-bytes.ts';
+import { withOwnBytes } from './rules/own-bytes.ts';
 import type { Serde } from './serialization/serde.ts';
 import { type StandardSchema, validated } from './serialization/standard-schema.ts';
 

@@ -1,10 +1,11 @@
 import { channels } from '../diagnostics/channels.ts';
 import { ConfigError } from '../errors.ts';
 import type { ClientLogger } from '../logger.ts';
+import { type Content, copyOfContent } from '../rules/own-bytes.ts';
 import type { AsyncDeserializer } from '../serialization/serde.ts';
 import { messageOf } from '../thrown.ts';
 import { type ConsumerRecord, type Deserializers, RecordDeserializationError } from './consumer-record.ts';
-import { type Content, ConsumerRecord as ReadRecord } from './read-record.ts';
+import { ConsumerRecord as ReadRecord } from './read-record.ts';
 
 /**
  * Determines how a record is handled if its key or value cannot be deserialized:
@@ -97,9 +98,9 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
   preserve(record: ConsumerRecord<K, V>): () => Promise<ConsumerRecord<K, V>> {
     const fields = { ...record };
     const kept = ReadRecord.originalOf(record);
-    const original = kept ?? copied(record as Content);
+    const original = kept ?? copyOfContent(record as Content);
     return async () => {
-      const raw = { ...fields, ...copied(original) };
+      const raw = { ...fields, ...copyOfContent(original) };
       const content: { key: unknown; value: unknown } = { key: fields.key, value: fields.value };
       for (const [part, deserializer] of [
         ['key', this.#key],
@@ -108,7 +109,7 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
         try {
           if (typeof fields[part] === 'object') content[part] = await deserialized(kept && deserializer, raw, part);
         } catch (error) {
-          return undecodable({ ...fields, ...copied(original) }, part, error);
+          return undecodable({ ...fields, ...copyOfContent(original) }, part, error);
         }
       }
       const restored = Object.isFrozen(record) ? blankRecord() : record;
@@ -119,7 +120,7 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
 
   apply(raw: ConsumerRecord): Applied<K, V> {
     if (this.#key === undefined && this.#value === undefined) return raw as unknown as ConsumerRecord<K, V>;
-    if (this.#keepsBytes) ReadRecord.keep(raw, copied(raw));
+    if (this.#keepsBytes) ReadRecord.keep(raw, copyOfContent(raw));
     let key: unknown;
     try {
       key = deserialized(this.#key, raw, 'key');
@@ -185,11 +186,6 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
 function blankRecord(): object {
   const content = { offset: 0, timestampMs: 0, key: null, value: null, headers: [] };
   return new ReadRecord({ topic: '', partition: 0 }, content, { timestampType: 'CreateTime', partitionLeaderEpoch: 0 });
-}
-
-function copied({ key, value, headers }: Content): Content {
-  const copy = (bytes: Buffer | null): Buffer | null => bytes && Buffer.from(bytes);
-  return { key: copy(key), value: copy(value), headers: headers.map(([name, bytes]) => [name, copy(bytes)]) };
 }
 
 function deserialized(

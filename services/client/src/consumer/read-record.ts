@@ -1,9 +1,8 @@
 import type { BatchHeader, DecodedRecord } from '@naru/record';
 import { jsonOf } from '../json.ts';
+import type { Content } from '../rules/own-bytes.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import type { ConsumedHeader, ConsumerRecord as Record } from './consumer-record.ts';
-
-export type Content = Pick<Record, 'key' | 'value' | 'headers'>;
 
 /** A record as it was read. The class name is that of the public type, so that printed records show it. */
 export class ConsumerRecord implements Record {

@@ -1,8 +1,8 @@
 import { closest } from '@naru/config';
 import type { HeaderEntry } from '@naru/record';
 import { KafkaError, SerializationError } from '../errors.ts';
+import { copyOfBytes, mayShareBytes } from '../rules/own-bytes.ts';
 import { isNothing } from '../serialization/only-null.ts';
-import { mayShareBytes } from '../serialization/own-bytes.ts';
 import type { SerializeContext, Serializer } from '../serialization/serde.ts';
 import { catchIfPromise, messageOf } from '../thrown.ts';
 import type { HeadersInput, HeaderValue, ProducerRecord } from './producer-record.ts';
@@ -51,7 +51,7 @@ export class RecordEncoder<K, V> {
     // A separate list, to which serializers can add headers regardless of the form that the application passed.
     const headers = headerList(record.headers);
     let key = serialized(this.#key, 'key', record.key, { topic, part: 'key', headers });
-    if (this.#mustCopyKey) key &&= Buffer.from(key);
+    if (this.#mustCopyKey) key = copyOfBytes(key);
     const value = serialized(this.#value, 'value', record.value, { topic, part: 'value', headers });
     return { key, value, headers: headers.length === 0 ? noHeaders : encodeHeaders(headers, topic) };
   }

@@ -1,7 +1,8 @@
 // These serdes are compatible with those in org.apache.kafka.common.serialization, byte for byte. Numbers are
 // big-endian.
+
+import { withOwnBytes } from '../rules/own-bytes.ts';
 import { rejectValue } from './only-null.ts';
-import { withOwnBytes } from './own-bytes.ts';
 import type { Serde } from './serde.ts';
 
 /** Text; default: UTF-8. Invalid bytes are read as U+FFFD, as in Java. */

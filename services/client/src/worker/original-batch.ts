@@ -1,4 +1,5 @@
 import { type DecodedRecord, decodeRecords } from '@naru/record';
+import { copyOfContent } from '../rules/own-bytes.ts';
 
 /**
  * A private copy of a batch, because deserializers and handlers may change the bytes of their records. It is decoded
@@ -16,8 +17,7 @@ export class OriginalBatch {
   recordAt(offset: number): DecodedRecord {
     this.#records ??= this.#decode();
     const record = this.#records.get(offset) as DecodedRecord;
-    const headers = record.headers.map(([name, bytes]) => [name, copyOf(bytes)] as const);
-    return { ...record, key: copyOf(record.key), value: copyOf(record.value), headers };
+    return { ...record, ...copyOfContent(record) };
   }
 
   #decode(): Map<number, DecodedRecord> {
@@ -29,8 +29,4 @@ export class OriginalBatch {
     }
     return records;
   }
-}
-
-function copyOf(bytes: Uint8Array | null): Buffer | null {
-  return bytes && Buffer.from(bytes);
 }
