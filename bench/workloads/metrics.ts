@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@naru/client';
-import { RequestMetrics } from '../../services/broker/src/observability/traffic/request-metrics.ts';
-import { ReplicaTraffic } from '../../services/broker/src/observability/traffic/topic-traffic.ts';
+import { RequestMetrics } from '../../services/broker/src/traffic/request-metrics.ts';
+import { ReplicaTraffic } from '../../services/broker/src/traffic/topic-traffic.ts';
 import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { createTopic } from '../../tests/harness/topics.ts';
 import type { Figure } from '../report.ts';

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { importCircles } from './import-circles.ts';
 import { layering } from './layering.ts';
+import { layers } from './layers.ts';
 import { sourceOf } from './repository.ts';
 
 const found = (path: string, text: string): string => layering(sourceOf(path, text)).join('\n');
@@ -12,6 +14,9 @@ test.each([
   ['services/broker/src/replication/a.ts', "import { open } from 'node:fs/promises';", 'node:fs/promises'],
   ['services/client/src/a.ts', "import { x } from '../../broker/src/broker.ts';", '../../broker/src/broker.ts'],
   ['services/client/src/a.ts', "import lodash from 'lodash';", 'lodash: it is not a dependency of @naru/client'],
+  ['services/client/src/a.ts', "import { x } from './consumer/consumer.ts';", './consumer/consumer.ts'],
+  ['services/client/src/producer/a.ts', "import { x } from '../consumer/consumer.ts';", '../consumer/consumer.ts'],
+  ['services/client/src/kafka/a.ts', "import { x } from '../client.ts';", '../client.ts'],
   ['tests/chaos/a.ts', "import { x } from '../../bench/report.ts';", '../../bench/report.ts'],
   ['bench/a.ts', "import { x } from '../tests/chaos/cells.ts';", '../tests/chaos/cells.ts'],
   ['tests/harness/a.ts', "import { x } from '../chaos/cells.ts';", '../chaos/cells.ts'],
@@ -27,6 +32,19 @@ test.each([
     `packages/raft/src/a.ts:1: ${call} is ambient: use the runtime instead`,
   );
   expect(found('packages/runtime/src/a.ts', text)).toBe('');
+});
+
+test('the layers permit no circle between the folders of the broker or the SDK', () => {
+  const permitted = new Map<string, string[]>();
+  for (const [path, { within = [] }] of Object.entries(layers)) {
+    const [, source, folder] = /^(services\/(?:broker|client)\/src\/)([^/]+)/.exec(path) ?? [];
+    if (folder === undefined || within === 'anything') continue;
+    const others = within.map((place) => place.split('/')[0]).filter((other) => other !== folder && other !== '.');
+    const lines = permitted.get(`${source}${folder}`) ?? [];
+    permitted.set(`${source}${folder}`, [...lines, ...others.map((other) => `import { x } from './${other}';`)]);
+  }
+  expect(permitted.get('services/client/src/consumer')).toContain("import { x } from './producer';");
+  expect(importCircles([...permitted].map(([path, lines]) => sourceOf(path, lines.join('\n'))))).toEqual([]);
 });
 
 test('production code is in a layer', () => {

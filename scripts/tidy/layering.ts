@@ -46,7 +46,7 @@ interface FolderLayer extends Layer {
 }
 
 function layerOf(path: string): FolderLayer | undefined {
-  for (let folder = dirname(path); folder !== '.'; folder = dirname(folder)) {
+  for (let folder = path; folder !== '.'; folder = dirname(folder)) {
     const layer = layers[folder];
     if (layer !== undefined) return { folder, ...layer };
   }
@@ -77,6 +77,7 @@ function siblingRefusal(path: string, imported: string, { folder, within }: Fold
   if (!target.startsWith(source)) return 'it is in another package: import it by name';
   if (within === 'anything') return undefined;
   const place = target.slice(source.length);
+  if (within?.includes('.') && `${layerOf(target)?.folder}/` === source) return undefined;
   if (within?.some((allowed) => place === allowed || place.startsWith(`${allowed}/`))) return undefined;
   return `${folder} may import ${within?.join(', ') ?? 'none of its siblings'}`;
 }

@@ -5,14 +5,22 @@ export interface Layer {
   /** Workspace packages, without their scope. */
   readonly packages: readonly string[];
   /**
-   * Folders and files of the same service, relative to its `src`, besides the own folder; 'anything' for a composition
-   * root.
+   * Folders and files of the same service, relative to its `src`, besides the own folder; '.' for the layer of
+   * `src` itself; 'anything' for a composition root.
    */
   readonly within?: readonly string[] | 'anything';
   /** Modules of Node besides the pure ones. */
   readonly node?: readonly string[] | 'anything';
   /** Libraries that the user installs. Only their types may be imported, which packing verifies. */
   readonly drivers?: readonly string[];
+}
+
+const sdkPackages = ['runtime', 'rpc', 'record', 'config', 'kafka-protocol'];
+const sdkEntry: Layer = { packages: sdkPackages, within: 'anything' };
+const belowClients = ['rules', 'serialization', 'diagnostics', 'cluster'];
+
+function sdkLayer(...folders: readonly string[]): Layer {
+  return { packages: sdkPackages, within: ['.', ...folders], node: ['node:async_hooks'] };
 }
 
 const streamsBasics = ['record.ts', 'errors.ts', 'duration.ts', 'awaitable.ts', 'option-checks.ts'];
@@ -28,7 +36,7 @@ export const pureNodeModules = [
   'node:diagnostics_channel',
 ];
 
-/** Folder → its layer. A file belongs to the innermost folder in the list. */
+/** Folder or file → its layer. A file belongs to the innermost entry of the list. */
 export const layers: Readonly<Record<string, Layer>> = {
   'packages/runtime': { packages: [], drivers: ['@aws-sdk/client-s3'], node: 'anything' },
   'packages/rpc': { packages: ['runtime'], node: 'anything' },
@@ -96,22 +104,21 @@ export const layers: Readonly<Record<string, Layer>> = {
     packages: ['config', 'observability', 'kafka-protocol'],
     within: ['metadata', 'log/log-config.ts'],
   },
-  // Counts the traffic of the layers above.
-  'services/broker/src/observability/traffic': { packages: ['observability', 'kafka-protocol'] },
+  'services/broker/src/traffic': { packages: ['observability', 'kafka-protocol'] },
   'services/broker/src/replication/core': { packages: ['runtime'], within: ['metadata'] },
   'services/broker/src/replication': {
     packages: ['runtime', 'rpc', 'record', 'config', 'observability', 'kafka-protocol'],
-    within: ['replication/core', 'backup/core', 'log', 'metadata', 'observability/traffic'],
+    within: ['replication/core', 'backup-core', 'log', 'metadata', 'traffic'],
   },
   // crc32 of zlib and the digests of crypto are pure.
-  'services/broker/src/backup/core': {
+  'services/broker/src/backup-core': {
     packages: ['runtime', 'record'],
     within: ['metadata'],
     node: ['node:crypto', 'node:zlib'],
   },
   'services/broker/src/backup': {
     packages: ['runtime', 'rpc', 'record', 'coordinator-client', 'observability', 'kafka-protocol'],
-    within: ['backup/core', 'replication', 'metadata', 'log'],
+    within: ['backup-core', 'replication', 'metadata', 'log'],
     node: ['node:crypto', 'node:zlib'],
   },
   'services/broker/src/controller/core': {
@@ -196,7 +203,7 @@ export const layers: Readonly<Record<string, Layer>> = {
       'controller',
       'metadata',
       'log',
-      'observability/traffic',
+      'traffic',
       'security',
       'config/data-directories.ts',
       'config/generated/kafka-settings.ts',
@@ -212,7 +219,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   'services/broker/src/listeners': {
     packages: ['runtime', 'rpc', 'observability', 'kafka-protocol', 'config'],
-    within: ['requests', 'observability/traffic', 'security', 'shares/core'],
+    within: ['requests', 'traffic', 'security', 'shares/core'],
   },
   'services/broker/src': {
     packages: [
@@ -231,12 +238,23 @@ export const layers: Readonly<Record<string, Layer>> = {
     node: ['node:process'],
   },
 
-  'services/client/src': {
-    packages: ['runtime', 'rpc', 'record', 'config', 'kafka-protocol'],
-    within: 'anything',
-    node: ['node:async_hooks'],
-  },
-  'services/client/src/rules': { packages: [] },
+  // The SDK, from the bottom up. The files beside its folders are the lowest layer, except for the entries.
+  'services/client/src': sdkLayer(),
+  'services/client/src/rules': sdkLayer(),
+  'services/client/src/serialization': sdkLayer('rules'),
+  'services/client/src/diagnostics': sdkLayer(),
+  'services/client/src/opentelemetry': sdkLayer('diagnostics'),
+  'services/client/src/authentication': sdkLayer(),
+  'services/client/src/kafka': sdkLayer('authentication'),
+  'services/client/src/cluster': sdkLayer('authentication', 'kafka'),
+  'services/client/src/schedules': sdkLayer('cluster'),
+  'services/client/src/producer': sdkLayer(...belowClients, 'kafka', 'schedules'),
+  'services/client/src/consumer': sdkLayer(...belowClients, 'producer'),
+  'services/client/src/worker': sdkLayer(...belowClients, 'consumer'),
+  'services/client/src/admin': sdkLayer('cluster', 'kafka', 'schedules', 'consumer'),
+  'services/client/src/client.ts': sdkEntry,
+  'services/client/src/index.ts': sdkEntry,
+  'services/client/src/internal.ts': sdkEntry,
   'services/client/src/files': {
     packages: ['config'],
     within: ['errors.ts', 'logger.ts'],

@@ -21,7 +21,6 @@ import { ProducerIds } from './metadata/producer-ids.ts';
 import { BrokerHealth } from './observability/broker-conditions.ts';
 import { inspectBroker } from './observability/conditions/inspections.ts';
 import { registerBrokerState, registerMetrics } from './observability/metrics/index.ts';
-import { RequestMetrics } from './observability/traffic/request-metrics.ts';
 import type { MaintenanceMode } from './operations/maintenance.ts';
 import { CheckedClock } from './replication/checked-clock.ts';
 import type { ReplicaManager } from './replication/replica-manager.ts';
@@ -54,6 +53,7 @@ import { watchSlowHosts } from './start/slow-hosts.ts';
 import { openStorage, watchDisks } from './start/storage.ts';
 import { openListenerTls } from './start/tls.ts';
 import { coordinateTransactions, type TransactionParts } from './start/transactions.ts';
+import { RequestMetrics } from './traffic/request-metrics.ts';
 import type { TransactionCoordinator } from './transactions/coordinator/transaction-coordinator.ts';
 
 /** A running broker. */

@@ -1,5 +1,13 @@
 import type { Runtime } from '@naru/runtime';
-import type { CloseOptions } from './producer/producer-options.ts';
+
+/** Options of `close`. */
+export interface CloseOptions {
+  /**
+   * Time limit in milliseconds, after which pending records fail. By default, only `delivery.timeout.ms` limits each
+   * record.
+   */
+  readonly timeoutMs?: number | undefined;
+}
 
 /** The part of a time limit that is kept for each later step of closing. */
 export function reserveMs(timeoutMs: number): number {

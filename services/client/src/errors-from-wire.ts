@@ -2,9 +2,9 @@
 
 import { type KafkaErrorInfo, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
 import { RpcError } from '@naru/rpc';
-import { isNetworkFailure } from './cluster/network-failure.ts';
 import { identifyClientErrors } from './error-identity.ts';
 import * as errors from './errors.ts';
+import { isNetworkFailure } from './network-failure.ts';
 import { messageOf } from './thrown.ts';
 
 // A module cannot list its own exports, and every bundle of the SDK contains this one.

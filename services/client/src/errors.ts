@@ -1,6 +1,6 @@
 import { errorCodes, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
 import { jsonOf } from './json.ts';
-import type { RecordMetadata } from './producer/producer-record.ts';
+import type { RecordMetadata } from './producer-record.ts';
 
 /**
  * The outcome of a failed write (row 55). `definite` means that the record is not in the log and never will be.

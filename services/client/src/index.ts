@@ -26,7 +26,9 @@ export type * from './admin/schedule-results.ts';
 export * from './admin/transaction-results.ts';
 export * from './admin/user-results.ts';
 export { Client, type ClientOptions, type ConsumerOptions, type ProducerOptions } from './client.ts';
+export type { CloseOptions } from './closing.ts';
 export type { PartitionInfo, TopicInfo } from './cluster/metadata.ts';
+export type { CommittedOffset, OffsetToCommit } from './committed-offset.ts';
 export {
   type CommonConfigInput,
   type ConsumerConfigInput,
@@ -46,13 +48,6 @@ export type {
   PartitionOffset,
   PollOptions,
 } from './consumer/consumer-options.ts';
-export {
-  type ConsumedHeader,
-  type ConsumerBatch,
-  type ConsumerRecord,
-  type PolledBatch,
-  RecordDeserializationError,
-} from './consumer/consumer-record.ts';
 export type { DecodeLimits, DecodingPollOptions } from './consumer/decode-limits.ts';
 export type {
   DeserializationCounters,
@@ -71,7 +66,6 @@ export type {
   RebalanceProtocol,
   ReceivedAssignment,
 } from './consumer/groups/assignors/assignor.ts';
-export type { CommittedOffset, OffsetToCommit } from './consumer/groups/committed-offset.ts';
 export type { ConsumerHealth, MemberIdentity, RebalanceListener } from './consumer/groups/group-host.ts';
 export type {
   DeadLetterFunction,
@@ -83,6 +77,13 @@ export type {
   TransactionalContext,
   TransactionalHandler,
 } from './consumer/record-runner.ts';
+export {
+  type ConsumedHeader,
+  type ConsumerBatch,
+  type ConsumerRecord,
+  type PolledBatch,
+  RecordDeserializationError,
+} from './consumer-record.ts';
 export type {
   AcknowledgeMessage,
   AppendMessage,
@@ -104,16 +105,16 @@ export type { OauthBearerProvider } from './oauth-option.ts';
 export { murmur2, partitionForKey } from './producer/murmur2.ts';
 export { type PartitionFunction, type PartitionRequest, roundRobin } from './producer/partitioner.ts';
 export { Producer } from './producer/producer.ts';
-export type { CloseOptions, ProducerHealth, SendOptions } from './producer/producer-options.ts';
+export type { ProducerHealth, SendOptions } from './producer/producer-options.ts';
+export type { SendCallback } from './producer/send-callback.ts';
+export type { GroupOfOffsets } from './producer/transactions/group-of-offsets.ts';
+export { Transaction } from './producer/transactions/transaction.ts';
 export type {
   HeadersInput,
   HeaderValue,
   ProducerRecord,
   RecordMetadata,
-} from './producer/producer-record.ts';
-export type { SendCallback } from './producer/send-callback.ts';
-export type { GroupOfOffsets } from './producer/transactions/group-of-offsets.ts';
-export { Transaction } from './producer/transactions/transaction.ts';
+} from './producer-record.ts';
 export type { OauthBearerOption, SaslOption } from './sasl-option.ts';
 export type { ScheduleCallOptions, ScheduleOptions, ScheduleResult } from './schedules/schedule-options.ts';
 export type {

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Client } from './client.ts';
-import { RecordDeserializationError } from './consumer/consumer-record.ts';
+import { RecordDeserializationError } from './consumer-record.ts';
 import { ConfigError, IllegalStateError, InvalidTopicError, SerializationError } from './errors.ts';
 import { silentLogger } from './logger.ts';
 import { ScriptedCluster } from './testing/scripted-cluster.ts';

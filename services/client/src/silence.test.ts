@@ -1,7 +1,7 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { Client } from './client.ts';
-import { RecordDeserializationError } from './consumer/consumer-record.ts';
+import { RecordDeserializationError } from './consumer-record.ts';
 import { TimeoutError } from './errors.ts';
 import { type ClientLogger, lineOf, loggerOf, silentLogger, standardErrorLogger } from './logger.ts';
 import { ScriptedCluster } from './testing/scripted-cluster.ts';

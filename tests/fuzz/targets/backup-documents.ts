@@ -11,7 +11,7 @@ import {
   encodeManifest,
   encodePage,
   encodePoint,
-} from '../../../services/broker/src/backup/core/index.ts';
+} from '../../../services/broker/src/backup-core/index.ts';
 import { ZnodeDecodeError } from '../../../services/broker/src/metadata/znode-fields.ts';
 import { decoded, type FuzzTarget } from '../target.ts';
 

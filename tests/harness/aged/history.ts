@@ -16,7 +16,7 @@ import {
   walk,
 } from '@naru/broker/backup';
 import { BatchBuilder, batchesOf } from '@naru/record';
-import { extensionOf, wholeCopy } from '../../../services/broker/src/backup/core/extension.ts';
+import { extensionOf, wholeCopy } from '../../../services/broker/src/backup-core/extension.ts';
 import { assignOffsets } from '../../../services/broker/src/log/log-validator.ts';
 import { range } from '../expensive-requests.ts';
 

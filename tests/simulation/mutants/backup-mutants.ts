@@ -72,7 +72,7 @@ export const backupMutants: readonly Mutant[] = [
   },
   {
     name: 'keep-unnamed-objects',
-    file: `${broker}backup/core/named-objects.ts`,
+    file: `${broker}backup-core/named-objects.ts`,
     line: 'return this.#keys.has(key) || (parseObjectKey(key)?.round ?? -1) <= this.#unknownRound;',
     wrong: 'return true;',
     guard: 'row 103: B4',
@@ -120,7 +120,7 @@ export const backupMutants: readonly Mutant[] = [
   },
   {
     name: 'ignore-foreign-points',
-    file: `${broker}backup/core/lineage.ts`,
+    file: `${broker}backup-core/lineage.ts`,
     line: 'return points.findLast(({ round, hash }) => round > state.listedRound && !state.written.includes(hash));',
     wrong: 'return points.findLast(({ round, hash }) => false);',
     guard: 'row 104: B7',

@@ -38,11 +38,11 @@ export const consumerMutants: readonly Mutant[] = [
   },
   {
     name: 'never-yield-to-timers',
-    file: `${sdk}event-loop-share.ts`,
+    file: `${sdk}rules/event-loop-share.ts`,
     line: 'if (askedMs < this.#untilMs) return undefined;',
     wrong: 'if (askedMs) return undefined;',
     guard: 'row 118',
-    test: `${sdk}event-loop-share.test.ts`,
+    test: `${sdk}rules/event-loop-share.test.ts`,
   },
   {
     name: 'close-everything-at-once',

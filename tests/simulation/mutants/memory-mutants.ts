@@ -68,7 +68,7 @@ export const memoryMutants: readonly Mutant[] = [
   },
   {
     name: 'keep-points-in-the-heap',
-    file: 'services/broker/src/backup/core/point-partitions.ts',
+    file: 'services/broker/src/backup-core/point-partitions.ts',
     line: 'const partitions = new PackedMap(packing);',
     wrong: 'const partitions = new Map();',
     guard,

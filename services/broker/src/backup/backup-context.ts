@@ -1,11 +1,11 @@
 import type { Logger } from '@naru/observability';
 import type { Runtime } from '@naru/runtime';
+import type { BackupStore } from '../backup-core/backup-store.ts';
+import type { Owner } from '../backup-core/ownership.ts';
 import type { BackupState } from '../metadata/backup-state.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { PeerChannels } from '../replication/peer-channels.ts';
 import type { BackupZnode } from './backup-znode.ts';
-import type { BackupStore } from './core/backup-store.ts';
-import type { Owner } from './core/ownership.ts';
 import type { PointCache } from './point-cache.ts';
 import type { Spool } from './spool.ts';
 

@@ -1,8 +1,8 @@
 import { CoordinatorError, type CoordinatorSession, scanTree, type Znode, type Zxid } from '@naru/coordinator-client';
+import { assertTransition, type Transition } from '../backup-core/transitions.ts';
 import { type BackupState, decodeBackupState, encodeBackupState } from '../metadata/backup-state.ts';
 import { isCoordinatorError } from '../metadata/coordinator-errors.ts';
 import { paths } from '../metadata/znode-paths.ts';
-import { assertTransition, type Transition } from './core/transitions.ts';
 
 /** Its czxid is the generation of restored coordinators. */
 const recoveryPath = '/recovery';

@@ -1,9 +1,9 @@
 import { peerMethods } from '@naru/rpc';
+import { isPointLost, parsePointName, pointsFolder } from '../backup-core/keys.ts';
+import { asLoss, type Loss, newPartitions } from '../backup-core/point-partitions.ts';
+import { recordLostPoint } from '../backup-core/transitions.ts';
 import type { BackupState } from '../metadata/backup-state.ts';
 import type { BackupContext } from './backup-context.ts';
-import { isPointLost, parsePointName, pointsFolder } from './core/keys.ts';
-import { asLoss, type Loss, newPartitions } from './core/point-partitions.ts';
-import { recordLostPoint } from './core/transitions.ts';
 import { askEach } from './cut.ts';
 import type { Parent } from './rebuilt-point.ts';
 import { probeTimeoutMs } from './timing.ts';

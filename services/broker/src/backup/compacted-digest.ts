@@ -1,6 +1,6 @@
 import { batchesOf, CommittedBatches, crc32c } from '@naru/record';
 import { TaskMemory, type Workers } from '@naru/runtime';
-import type { Abort } from './core/footer.ts';
+import type { Abort } from '../backup-core/footer.ts';
 import { type DigestProgress, type DigestRules, digestTask, isTableFull } from './digest-task.ts';
 
 /** 64 MiB, which is enough for three million keys. */

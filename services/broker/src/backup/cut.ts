@@ -1,5 +1,6 @@
 import { type backupRound, peerMethods } from '@naru/rpc';
 import { longWorkOf, type Steps, sleep } from '@naru/runtime';
+import { type PartitionId, partitionKey } from '../backup-core/manifest.ts';
 import { type BackupState, isExcluded } from '../metadata/backup-state.ts';
 import { logStartOf, visibleStart } from '../metadata/log-start.ts';
 import { type MetadataImage, type PartitionImage, topicById } from '../metadata/metadata-image.ts';
@@ -7,7 +8,6 @@ import { awaitsMembers } from '../metadata/partition-state.ts';
 import { slowBrokers } from '../metadata/slow-brokers.ts';
 import { dependsOnStore } from '../metadata/tiered-topics.ts';
 import { type BackupContext, partitionProblem } from './backup-context.ts';
-import { type PartitionId, partitionKey } from './core/manifest.ts';
 import { callTimeoutMs, holdMsMax, partitionsPerStep } from './timing.ts';
 import { TreeCopy } from './tree-copy.ts';
 

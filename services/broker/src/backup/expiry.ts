@@ -1,7 +1,5 @@
-import { forEachConcurrently } from '../log/concurrently.ts';
-import type { BackupState } from '../metadata/backup-state.ts';
-import type { BackupStore } from './core/backup-store.ts';
-import { unlessUnusable } from './core/document.ts';
+import type { BackupStore } from '../backup-core/backup-store.ts';
+import { unlessUnusable } from '../backup-core/document.ts';
 import {
   entryKey,
   type ListedPoint,
@@ -11,13 +9,15 @@ import {
   partitionsFolder,
   pointsFolder,
   roundPrefix,
-} from './core/keys.ts';
-import { foreignPointOf, orphanOf, planExpiry } from './core/lineage.ts';
-import { type Entry, isPage, levelOf, type PartitionId, partitionKey } from './core/manifest.ts';
-import { NamedObjects } from './core/named-objects.ts';
-import { holding, walk } from './core/pages.ts';
-import type { SavedPartition } from './core/point.ts';
-import { asLoss, loadPartitions, type Partitions, type PointPartitions } from './core/point-partitions.ts';
+} from '../backup-core/keys.ts';
+import { foreignPointOf, orphanOf, planExpiry } from '../backup-core/lineage.ts';
+import { type Entry, isPage, levelOf, type PartitionId, partitionKey } from '../backup-core/manifest.ts';
+import { NamedObjects } from '../backup-core/named-objects.ts';
+import { holding, walk } from '../backup-core/pages.ts';
+import type { SavedPartition } from '../backup-core/point.ts';
+import { asLoss, loadPartitions, type Partitions, type PointPartitions } from '../backup-core/point-partitions.ts';
+import { forEachConcurrently } from '../log/concurrently.ts';
+import type { BackupState } from '../metadata/backup-state.ts';
 
 const deletionsPerStep = 256;
 /** A round adds about two objects to a partition, so a sweep takes a quarter of the time for which they are kept. */

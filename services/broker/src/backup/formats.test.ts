@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decodeDataObject } from './core/backup-store.ts';
-import { BackupObjectError, hashOf } from './core/document.ts';
-import { parsePointName, pointName } from './core/keys.ts';
-import { decodeManifest, encodeManifest } from './core/manifest.ts';
-import { decodePoint, encodePoint, PointDecoder, pointKinds, type SavedZnode } from './core/point.ts';
+import { decodeDataObject } from '../backup-core/backup-store.ts';
+import { BackupObjectError, hashOf } from '../backup-core/document.ts';
+import { parsePointName, pointName } from '../backup-core/keys.ts';
+import { decodeManifest, encodeManifest } from '../backup-core/manifest.ts';
+import { decodePoint, encodePoint, PointDecoder, pointKinds, type SavedZnode } from '../backup-core/point.ts';
 import { isMarker, logs, outcomeOf, saved } from './testing/generated-logs.ts';
 
 test('a decoded manifest and footer show the outcome of every record', () => {

@@ -1,11 +1,11 @@
 import { durationText } from '@naru/observability';
+import type { BackupStore } from '../backup-core/backup-store.ts';
+import { unlessUnusable } from '../backup-core/document.ts';
+import type { ListedPoint } from '../backup-core/keys.ts';
+import { ancestryOf, planExpiry } from '../backup-core/lineage.ts';
 import { type BackupState, decodeBackupState } from '../metadata/backup-state.ts';
 import { paths } from '../metadata/znode-paths.ts';
 import type { BackupContext } from './backup-context.ts';
-import type { BackupStore } from './core/backup-store.ts';
-import { unlessUnusable } from './core/document.ts';
-import type { ListedPoint } from './core/keys.ts';
-import { ancestryOf, planExpiry } from './core/lineage.ts';
 import { BackupRefusal } from './settings.ts';
 
 /** Expiry keeps the partitions of every held point in memory. */

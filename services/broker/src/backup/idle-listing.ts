@@ -1,6 +1,6 @@
 import { PackedMap } from '@naru/runtime';
-import type { BackupStore } from './core/backup-store.ts';
-import { partitionsFolder } from './core/keys.ts';
+import type { BackupStore } from '../backup-core/backup-store.ts';
+import { partitionsFolder } from '../backup-core/keys.ts';
 
 /** A listing may have the keys of this many steps. A longer one would delay the discovery of a loss too much. */
 const listedStepsMax = 12;

@@ -1,15 +1,15 @@
 import { type RateLimit, Slots } from '@naru/runtime';
+import type { BackupStore } from '../backup-core/backup-store.ts';
+import { hashOf, unlessUnusable } from '../backup-core/document.ts';
+import type { OpenTransaction } from '../backup-core/footer.ts';
+import { entryKey, quarantineKey } from '../backup-core/keys.ts';
+import type { DataObject, Manifest } from '../backup-core/manifest.ts';
+import { replay } from '../backup-core/manifest-builder.ts';
+import { mayWrite } from '../backup-core/ownership.ts';
+import { holding, objectsOf } from '../backup-core/pages.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { BackupState } from '../metadata/backup-state.ts';
 import { type BackupContext, thisCluster } from './backup-context.ts';
-import type { BackupStore } from './core/backup-store.ts';
-import { hashOf, unlessUnusable } from './core/document.ts';
-import type { OpenTransaction } from './core/footer.ts';
-import { entryKey, quarantineKey } from './core/keys.ts';
-import type { DataObject, Manifest } from './core/manifest.ts';
-import { replay } from './core/manifest-builder.ts';
-import { mayWrite } from './core/ownership.ts';
-import { holding, objectsOf } from './core/pages.ts';
 import { readLog } from './partition-job.ts';
 
 /**

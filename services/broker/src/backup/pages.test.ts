@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { entryKey, objectKey } from '../backup-core/keys.ts';
+import type { Manifest } from '../backup-core/manifest.ts';
+import { holding, unpack, walk } from '../backup-core/pages.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import type { BackupState } from '../metadata/backup-state.ts';
 import { expiredRemoteEnd, type LocalLog, savedEpochEnd, savedEpochOf } from '../replication/tiering/tiering-rules.ts';
-import { entryKey, objectKey } from './core/keys.ts';
-import type { Manifest } from './core/manifest.ts';
-import { holding, unpack, walk } from './core/pages.ts';
 import { Expiry } from './expiry.ts';
 import { partitionId, SavedHistory } from './testing/saved-history.ts';
 

@@ -2,14 +2,14 @@ import type { Logger } from '@naru/observability';
 import { batchesOf } from '@naru/record';
 import type { backupRound } from '@naru/rpc';
 import { releaseAll } from '@naru/runtime';
+import type { BackupStore } from '../backup-core/backup-store.ts';
+import { BackupObjectError, type ObjectId } from '../backup-core/document.ts';
+import { commonEnd, type Extension, extensionOf } from '../backup-core/extension.ts';
+import type { DataObject, Manifest } from '../backup-core/manifest.ts';
+import type { BuildTerms } from '../backup-core/manifest-builder.ts';
+import { type PackedManifest, pack } from '../backup-core/pages.ts';
+import type { SavedPartition } from '../backup-core/point.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
-import type { BackupStore } from './core/backup-store.ts';
-import { BackupObjectError, type ObjectId } from './core/document.ts';
-import { commonEnd, type Extension, extensionOf } from './core/extension.ts';
-import type { DataObject, Manifest } from './core/manifest.ts';
-import type { BuildTerms } from './core/manifest-builder.ts';
-import { type PackedManifest, pack } from './core/pages.ts';
-import type { SavedPartition } from './core/point.ts';
 
 /** Small enough that one step does not delay the requests of clients. */
 const readBytes = 256 * 1024;

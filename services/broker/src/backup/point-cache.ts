@@ -1,6 +1,6 @@
 import type { Runtime } from '@naru/runtime';
-import type { BackupStore } from './core/backup-store.ts';
-import { loadPartitions, type Partitions, type PointPartitions } from './core/point-partitions.ts';
+import type { BackupStore } from '../backup-core/backup-store.ts';
+import { loadPartitions, type Partitions, type PointPartitions } from '../backup-core/point-partitions.ts';
 import { type Evidence, type Parent, rebuildPoint } from './rebuilt-point.ts';
 
 /** A rebuild makes many requests, so its result serves this long. */

@@ -7,14 +7,14 @@ import {
   type ObjectStore,
   Slots,
 } from '@naru/runtime';
+import { BackupStore, decodeDataObject } from '../backup-core/backup-store.ts';
+import { BackupObjectError, hashOf, type ObjectId, unlessUnusable } from '../backup-core/document.ts';
+import { entryKey, type ListedPoint, objectKey, pointsFolder } from '../backup-core/keys.ts';
+import { type DataObject, decodeManifest, decodePage, type Entry, partitionKey } from '../backup-core/manifest.ts';
+import { between, objectsOf, type PageSource } from '../backup-core/pages.ts';
+import type { Point, SavedPartition } from '../backup-core/point.ts';
 import { forEachConcurrently } from '../log/concurrently.ts';
 import type { BackupContext } from './backup-context.ts';
-import { BackupStore, decodeDataObject } from './core/backup-store.ts';
-import { BackupObjectError, hashOf, type ObjectId, unlessUnusable } from './core/document.ts';
-import { entryKey, type ListedPoint, objectKey, pointsFolder } from './core/keys.ts';
-import { type DataObject, decodeManifest, decodePage, type Entry, partitionKey } from './core/manifest.ts';
-import { between, objectsOf, type PageSource } from './core/pages.ts';
-import type { Point, SavedPartition } from './core/point.ts';
 
 /** With objects of the default size, these limits allow 48 MiB. */
 const smallBytesMax = 512 * 1024;

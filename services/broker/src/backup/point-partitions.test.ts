@@ -1,9 +1,9 @@
 import { collectGarbage } from '@naru/runtime/node';
 import { expect, test } from 'vitest';
-import { hashOf } from './core/document.ts';
-import { partitionKey } from './core/manifest.ts';
-import { decodePoint, piecesOf, type SavedPartition } from './core/point.ts';
-import { newPartitions, type Partitions } from './core/point-partitions.ts';
+import { hashOf } from '../backup-core/document.ts';
+import { partitionKey } from '../backup-core/manifest.ts';
+import { decodePoint, piecesOf, type SavedPartition } from '../backup-core/point.ts';
+import { newPartitions, type Partitions } from '../backup-core/point-partitions.ts';
 
 function savedOf(i: number): SavedPartition {
   const [startOffset, count] = [i % 2 === 0 ? 0 : 2 ** 52 + i, i % 3];

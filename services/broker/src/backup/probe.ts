@@ -1,9 +1,9 @@
 import { type backupRound, peerMethods } from '@naru/rpc';
 import { type ObjectStore, ObjectStoreError, objectStoreOf, within } from '@naru/runtime';
+import { BackupStore } from '../backup-core/backup-store.ts';
+import { kindOf, pointsFolder } from '../backup-core/keys.ts';
 import type { BackupState } from '../metadata/backup-state.ts';
 import { type BackupContext, problemOf } from './backup-context.ts';
-import { BackupStore } from './core/backup-store.ts';
-import { kindOf, pointsFolder } from './core/keys.ts';
 import type { Cut } from './cut.ts';
 import { BackupRefusal } from './settings.ts';
 import { probeTimeoutMs } from './timing.ts';

@@ -1,8 +1,7 @@
 // Derives what a lost manifest or page has listed from the data objects in the store, which describe themselves.
-import { forEachConcurrently } from '../log/concurrently.ts';
-import type { LostDocuments } from '../replication/tiering/saved-logs.ts';
-import { BackupObjectError, hashOf, type ObjectId, unlessUnusable } from './core/document.ts';
-import { decodeFooter, type OpenTransaction } from './core/footer.ts';
+
+import { BackupObjectError, hashOf, type ObjectId, unlessUnusable } from '../backup-core/document.ts';
+import { decodeFooter, type OpenTransaction } from '../backup-core/footer.ts';
 import {
   entryKey,
   objectKey,
@@ -11,7 +10,7 @@ import {
   partitionFolder,
   pointsFolder,
   roundPrefix,
-} from './core/keys.ts';
+} from '../backup-core/keys.ts';
 import {
   type DataObject,
   type EpochStart,
@@ -20,11 +19,13 @@ import {
   type PageContent,
   type PartitionId,
   totalsOf,
-} from './core/manifest.ts';
-import { describeObject, replay } from './core/manifest-builder.ts';
-import { leadingTo } from './core/object-check.ts';
-import { unpack } from './core/pages.ts';
-import type { SavedPartition } from './core/point.ts';
+} from '../backup-core/manifest.ts';
+import { describeObject, replay } from '../backup-core/manifest-builder.ts';
+import { leadingTo } from '../backup-core/object-check.ts';
+import { unpack } from '../backup-core/pages.ts';
+import type { SavedPartition } from '../backup-core/point.ts';
+import { forEachConcurrently } from '../log/concurrently.ts';
+import type { LostDocuments } from '../replication/tiering/saved-logs.ts';
 import type { ParentCare, PartitionJob } from './partition-job.ts';
 import { isUnknown } from './rebuilt-point.ts';
 

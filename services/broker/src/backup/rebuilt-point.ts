@@ -1,11 +1,7 @@
 // Derives what a lost point has named from an earlier point and from the manifests in the store.
-import { forEachConcurrently } from '../log/concurrently.ts';
-import type { BackupState } from '../metadata/backup-state.ts';
-import { logStartOf } from '../metadata/log-start.ts';
-import { type MetadataImage, topicById } from '../metadata/metadata-image.ts';
-import { dependsOnStore } from '../metadata/tiered-topics.ts';
-import type { BackupStore } from './core/backup-store.ts';
-import { BackupObjectError, type ObjectId, unlessUnusable } from './core/document.ts';
+
+import type { BackupStore } from '../backup-core/backup-store.ts';
+import { BackupObjectError, type ObjectId, unlessUnusable } from '../backup-core/document.ts';
 import {
   kindOf,
   type ListedPoint,
@@ -14,10 +10,15 @@ import {
   partitionFolder,
   pointsFolder,
   roundPrefix,
-} from './core/keys.ts';
-import { type PartitionId, partitionKey, savedBytesOf } from './core/manifest.ts';
-import type { SavedPartition } from './core/point.ts';
-import { asLoss, loadPartitions, newPartitions, type Partitions } from './core/point-partitions.ts';
+} from '../backup-core/keys.ts';
+import { type PartitionId, partitionKey, savedBytesOf } from '../backup-core/manifest.ts';
+import type { SavedPartition } from '../backup-core/point.ts';
+import { asLoss, loadPartitions, newPartitions, type Partitions } from '../backup-core/point-partitions.ts';
+import { forEachConcurrently } from '../log/concurrently.ts';
+import type { BackupState } from '../metadata/backup-state.ts';
+import { logStartOf } from '../metadata/log-start.ts';
+import { type MetadataImage, topicById } from '../metadata/metadata-image.ts';
+import { dependsOnStore } from '../metadata/tiered-topics.ts';
 
 /** No object has this hash, so the manifest counts as lost, and is rebuilt from the data objects. */
 const unknownHash = '0'.repeat(32);

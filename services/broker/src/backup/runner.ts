@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { AssertionError, ObjectStoreError, sleep, type Timer, within } from '@naru/runtime';
+import { BackupObjectError } from '../backup-core/document.ts';
+import type { PartitionId } from '../backup-core/manifest.ts';
+import { mayWrite } from '../backup-core/ownership.ts';
+import { beginRound, suspend, type Transition } from '../backup-core/transitions.ts';
 import type { BackupState } from '../metadata/backup-state.ts';
 import { brokersWithout } from '../metadata/features.ts';
 import { type BackupContext, problemOf, thisCluster } from './backup-context.ts';
-import { BackupObjectError } from './core/document.ts';
-import type { PartitionId } from './core/manifest.ts';
-import { mayWrite } from './core/ownership.ts';
-import { beginRound, suspend, type Transition } from './core/transitions.ts';
 import { Expiry } from './expiry.ts';
 import { Round } from './round.ts';
 import { activityOf, runnerOf } from './status.ts';

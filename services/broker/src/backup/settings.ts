@@ -1,9 +1,9 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { backup } from '@naru/rpc';
+import type { BackupSettings } from '../backup-core/transitions.ts';
 import { type BackupState, isExcluded } from '../metadata/backup-state.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { dependsOnStore } from '../metadata/tiered-topics.ts';
-import type { BackupSettings } from './core/transitions.ts';
 
 const weekMs = 7 * 86_400_000;
 const defaultIntervalMs = 300_000;

@@ -1,11 +1,11 @@
 import { durationText } from '@naru/observability';
 import type { backup } from '@naru/rpc';
+import { kindOf, parseObjectKey, parsePointName } from '../backup-core/keys.ts';
+import { suspensionOf } from '../backup-core/ownership.ts';
 import type { BackupState } from '../metadata/backup-state.ts';
 import { upgradeFor } from '../metadata/features.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { slowBrokers } from '../metadata/slow-brokers.ts';
-import { kindOf, parseObjectKey, parsePointName } from './core/keys.ts';
-import { suspensionOf } from './core/ownership.ts';
 import { isUnknown } from './rebuilt-point.ts';
 import { retryMsMin } from './timing.ts';
 

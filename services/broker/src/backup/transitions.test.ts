@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { pointName } from '../backup-core/keys.ts';
+import { mayWrite } from '../backup-core/ownership.ts';
+import * as to from '../backup-core/transitions.ts';
 import { type BackupState, decodeBackupState, encodeBackupState, isRoundRunning } from '../metadata/backup-state.ts';
-import { pointName } from './core/keys.ts';
-import { mayWrite } from './core/ownership.ts';
-import * as to from './core/transitions.ts';
 
 const owner = { clusterId: 'own', generation: 0 };
 const settings = { url: 's3://a', intervalMs: 1_000, retainedPoints: 2, objectBytes: 256, excluded: [] };

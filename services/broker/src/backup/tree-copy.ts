@@ -1,10 +1,10 @@
 import type { Znode, Zxid } from '@naru/coordinator-client';
 import { longWorkOf, type ObjectBody } from '@naru/runtime';
+import { longStepBytes } from '../backup-core/backup-store.ts';
+import { hashOfChunks } from '../backup-core/document.ts';
+import { encodeZnodes, type NewPoint, piecesOf } from '../backup-core/point.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { BackupContext } from './backup-context.ts';
-import { longStepBytes } from './core/backup-store.ts';
-import { hashOfChunks } from './core/document.ts';
-import { encodeZnodes, type NewPoint, piecesOf } from './core/point.ts';
 import type { Spool } from './spool.ts';
 
 /** The persistent znodes at one zxid, on their way from the coordinators into a point. The caller must close it. */

@@ -1,15 +1,15 @@
 import { batchesOf } from '@naru/record';
 import type { backupRound } from '@naru/rpc';
 import { releaseBytes, takeBytes } from '@naru/runtime';
+import { BackupObjectError, hashOf } from '../backup-core/document.ts';
+import { wholeCopy } from '../backup-core/extension.ts';
+import { objectKey, relativeKey } from '../backup-core/keys.ts';
+import { encodeManifest, type Manifest, savedBytesOf } from '../backup-core/manifest.ts';
+import { blockBytesOf, ManifestBuilder } from '../backup-core/manifest-builder.ts';
+import { type Check, damageOf, leadingTo } from '../backup-core/object-check.ts';
+import { between } from '../backup-core/pages.ts';
 import { forEachConcurrently } from '../log/concurrently.ts';
 import type { SavedCheck } from '../metadata/backup-state.ts';
-import { BackupObjectError, hashOf } from './core/document.ts';
-import { wholeCopy } from './core/extension.ts';
-import { objectKey, relativeKey } from './core/keys.ts';
-import { encodeManifest, type Manifest, savedBytesOf } from './core/manifest.ts';
-import { blockBytesOf, ManifestBuilder } from './core/manifest-builder.ts';
-import { type Check, damageOf, leadingTo } from './core/object-check.ts';
-import { between } from './core/pages.ts';
 import {
   keptEndOf,
   type PartitionJob,

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { batchesOf } from '@naru/record';
 import type { backupRound } from '@naru/rpc';
+import { hashOf } from '../backup-core/document.ts';
+import { wholeCopy } from '../backup-core/extension.ts';
+import type { Abort } from '../backup-core/footer.ts';
+import { type DataObject, encodeManifest } from '../backup-core/manifest.ts';
+import { ManifestBuilder } from '../backup-core/manifest-builder.ts';
+import { between, objectsOf, type PackedManifest } from '../backup-core/pages.ts';
 import { forEachConcurrently } from '../log/concurrently.ts';
 import type { CompactedCopy, Comparison } from './compacted-digest.ts';
-import { hashOf } from './core/document.ts';
-import { wholeCopy } from './core/extension.ts';
-import type { Abort } from './core/footer.ts';
-import { type DataObject, encodeManifest } from './core/manifest.ts';
-import { ManifestBuilder } from './core/manifest-builder.ts';
-import { between, objectsOf, type PackedManifest } from './core/pages.ts';
 import {
   keptEndOf,
   type PartitionJob,

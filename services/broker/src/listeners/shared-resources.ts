@@ -1,4 +1,4 @@
-import type { RequestMetrics } from '../observability/traffic/request-metrics.ts';
+import type { RequestMetrics } from '../traffic/request-metrics.ts';
 import type { ClientLimits } from './limits/client-limits.ts';
 import type { QuotaEnforcer } from './limits/quota-enforcer.ts';
 import type { RequestBudget } from './limits/request-budget.ts';

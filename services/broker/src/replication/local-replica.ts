@@ -5,7 +5,7 @@ import type { PartitionLog } from '../log/partition-log.ts';
 import * as change from '../metadata/partition-change.ts';
 import type { PartitionState } from '../metadata/partition-state.ts';
 import type { IsrWriter } from '../metadata/partition-state-writer.ts';
-import type { ReplicaTraffic } from '../observability/traffic/topic-traffic.ts';
+import type { ReplicaTraffic } from '../traffic/topic-traffic.ts';
 import { AckQueue, type AckWaiter, type WaitingAck } from './ack-queue.ts';
 import type { FollowerProgress } from './core/follower-progress.ts';
 import type { IsrProposal, IsrWithProposals } from './core/isr-proposals.ts';

@@ -3,7 +3,7 @@ import { readBatchHeader } from '@naru/record';
 import { releaseAll, retainAll } from '@naru/runtime';
 import { StorageError } from '../log/log-errors.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
-import type { ReplicaTraffic } from '../observability/traffic/topic-traffic.ts';
+import type { ReplicaTraffic } from '../traffic/topic-traffic.ts';
 import { type EpochEnd, truncationPoint } from './core/log-reconciliation.ts';
 import type { FollowedLeader } from './core/partition-state-machine.ts';
 import type { LocalReplica } from './local-replica.ts';

@@ -7,7 +7,7 @@ import type { MarkerRequest, ProducerVerdict } from '../log/producers/producer-s
 import { assertSpaceForRecords } from '../log/shortage.ts';
 import type { VerificationGuard } from '../log/transactions/verifications.ts';
 import type { Member } from '../metadata/partition-state.ts';
-import type { TopicTraffic } from '../observability/traffic/topic-traffic.ts';
+import type { TopicTraffic } from '../traffic/topic-traffic.ts';
 import type { AckWaiter } from './ack-queue.ts';
 import { type FollowerLogEnd, type Reconciliation, reconcile } from './core/log-reconciliation.ts';
 import type { FollowerLogStarts } from './follower-log-starts.ts';

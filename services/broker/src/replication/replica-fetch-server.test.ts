@@ -2,7 +2,7 @@ import { silentLogger } from '@naru/observability';
 import { createRpc, type replication, replicationMethods } from '@naru/rpc';
 import { expect, test } from 'vitest';
 import { batch, readAll, smallConfig, topicId } from '../log/testing/log-world.ts';
-import { RequestMetrics } from '../observability/traffic/request-metrics.ts';
+import { RequestMetrics } from '../traffic/request-metrics.ts';
 import { ReplicaFetchServer } from './replica-fetch-server.ts';
 import { epochOf, ReplicaWorld } from './testing/replica-world.ts';
 

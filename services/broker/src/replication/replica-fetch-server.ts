@@ -10,7 +10,7 @@ import {
   stream,
 } from '@naru/rpc';
 import type { Clock, Deadlines, TurnEnd } from '@naru/runtime';
-import type { RequestMetrics, RequestTimer } from '../observability/traffic/request-metrics.ts';
+import type { RequestMetrics, RequestTimer } from '../traffic/request-metrics.ts';
 import type { Registrations } from './core/leader-state.ts';
 import type { Partition } from './partition.ts';
 import { ReplicaFetchSession } from './replica-fetch-session.ts';

@@ -26,7 +26,7 @@ import { replicaSetOf } from '../metadata/set-aside.ts';
 import { currentReports } from '../metadata/slow-brokers.ts';
 import { type Standing, standingOf } from '../metadata/standing.ts';
 import { replicaKey } from '../metadata/znode-codecs.ts';
-import { ReplicaTraffic } from '../observability/traffic/topic-traffic.ts';
+import { ReplicaTraffic } from '../traffic/topic-traffic.ts';
 import type { Registrations } from './core/leader-state.ts';
 import type { FollowedLeader } from './core/partition-state-machine.ts';
 import { targetOf } from './core/replica-lifecycle.ts';

@@ -1,4 +1,4 @@
-import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import type { ConsumerRecord } from '../consumer-record.ts';
 import type { KafkaError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import type { AdminCallOptions } from './admin-options.ts';

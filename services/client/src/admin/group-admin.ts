@@ -4,7 +4,7 @@ import { groupBy } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { hasCoordinatorMoved } from '../cluster/coordinator-link.ts';
-import { wireOffset } from '../consumer/groups/offset-commits.ts';
+import { wireOffset } from '../committed-offset.ts';
 import { type KafkaError, TopicAuthorizationError, UnsupportedVersionError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';

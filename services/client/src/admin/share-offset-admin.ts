@@ -1,7 +1,7 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { shareMethods, type shares, type UnaryMethod } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
-import { wireOffset } from '../consumer/groups/offset-commits.ts';
+import { wireOffset } from '../committed-offset.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { checkPartitions } from '../usage.ts';

@@ -1,12 +1,12 @@
 import type { RpcChannel } from '@naru/rpc';
 import { RpcError, type UnaryMethod } from '@naru/rpc';
 import { type Address, formatAddress } from '@naru/runtime';
+import { authenticatorOf } from '../authentication/authentication.ts';
 import { AuthenticationError, NetworkError, SerializationError, UnsupportedVersionError } from '../errors.ts';
 import { errorFromCall } from '../errors-from-wire.ts';
 import type { KafkaChannel } from '../kafka/channel.ts';
 import { credentialsOf } from '../sasl-option.ts';
 import { parseBootstrapServers } from './addresses.ts';
-import { authenticatorOf } from './authentication.ts';
 import { BrokerLink, type LinkSettings } from './broker-link.ts';
 import { type ClusterContext, closedError } from './cluster-context.ts';
 import { ClusterIdentity } from './cluster-identity.ts';

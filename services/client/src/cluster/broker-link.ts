@@ -1,10 +1,10 @@
 import { RoleDenials } from '@naru/kafka-protocol';
 import { brokerMethods, type NodeIdentity, type RpcChannel, WrongPeerError } from '@naru/rpc';
 import { type Address, formatAddress, type Random, type Runtime, sleep, type Timer } from '@naru/runtime';
+import type { Authenticate } from '../authentication/authentication.ts';
+import { covers, type ExpectedBroker } from '../authentication/expected-broker.ts';
 import { DisconnectError, IllegalStateError } from '../errors.ts';
-import type { Authenticate } from './authentication.ts';
 import { jitteredBackoffMs } from './backoff.ts';
-import { covers, type ExpectedBroker } from './expected-broker.ts';
 import type { ProxyDetector } from './proxy-detector.ts';
 import type { Connector } from './transport.ts';
 import { verifyBroker } from './verify-broker.ts';

@@ -1,9 +1,9 @@
 import { brokerMethods, WrongPeerError } from '@naru/rpc';
 import type { Address } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
+import type { ExpectedBroker } from '../authentication/expected-broker.ts';
 import type { BrokerLink, PeerRules } from './broker-link.ts';
 import type { ClusterContext } from './cluster-context.ts';
-import type { ExpectedBroker } from './expected-broker.ts';
 import { firstResponse } from './first-response.ts';
 import { ProxyDetector } from './proxy-detector.ts';
 

@@ -1,10 +1,10 @@
 import { createRpc, type NodeIdentity, type Rpc, type RpcChannel, RpcError } from '@naru/rpc';
 import { type Address, NetworkError, peerTimers, type Runtime } from '@naru/runtime';
+import type { Authenticate } from '../authentication/authentication.ts';
 import type { CommonConfig } from '../config.ts';
 import { KafkaChannel } from '../kafka/channel.ts';
 import { ClientState } from '../kafka/client-state.ts';
 import { ConnectionPool, type PoolSettings } from '../kafka/connection-pool.ts';
-import type { Authenticate } from './authentication.ts';
 
 export type Protocol = 'naru' | 'kafka';
 

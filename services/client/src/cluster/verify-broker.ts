@@ -1,6 +1,6 @@
 import { brokerMethods, type RpcChannel, verifyPeer } from '@naru/rpc';
+import { checkClusterId, type ExpectedBroker } from '../authentication/expected-broker.ts';
 import { KafkaChannel } from '../kafka/channel.ts';
-import { checkClusterId, type ExpectedBroker } from './expected-broker.ts';
 
 /**
  * Fails with `WrongPeerError` if the channel leads to another node, and closes the channel after any failure. The check

@@ -1,7 +1,7 @@
 import type { Cluster } from '../cluster/cluster.ts';
+import type { CommittedOffset, OffsetToCommit } from '../committed-offset.ts';
 import { IllegalStateError } from '../errors.ts';
 import { partitionKey, type TopicPartition } from '../topic-partition.ts';
-import type { CommittedOffset, OffsetToCommit } from './groups/committed-offset.ts';
 import { PartitionActivity } from './partition-activity.ts';
 import { PartitionState } from './partition-state.ts';
 import { followTopic } from './recreated-topics.ts';

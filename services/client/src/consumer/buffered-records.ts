@@ -1,7 +1,7 @@
 import type { DecodeBudget } from '@naru/record';
 import type { Runtime } from '@naru/runtime';
-import { EventLoopShare, sliceMs } from '../event-loop-share.ts';
-import type { ConsumerRecord } from './consumer-record.ts';
+import type { ConsumerRecord } from '../consumer-record.ts';
+import { EventLoopShare, sliceMs } from '../rules/event-loop-share.ts';
 import type { DeliveryGate } from './delivery-gate.ts';
 import { OpenRecords } from './open-records.ts';
 import type { PartitionState } from './partition-state.ts';

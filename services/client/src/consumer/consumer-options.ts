@@ -1,8 +1,8 @@
+import type { OffsetToCommit } from '../committed-offset.ts';
 import type { KafkaError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import type { GuardedDeserializers } from './deserialization.ts';
 import type { GroupAssignor } from './groups/assignors/assignor.ts';
-import type { OffsetToCommit } from './groups/committed-offset.ts';
 import type { DeadLetterWriter } from './record-runner.ts';
 
 /** Options of `poll` and other calls that wait. */

@@ -1,12 +1,12 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import { type ConsumerConfig, parseResetPolicy } from '../config.ts';
+import { RecordDeserializationError } from '../consumer-record.ts';
 import { IllegalStateError, TimeoutError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { checkPartitions } from '../usage.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
 import type { ConsumerLifecycle } from './consumer-lifecycle.ts';
 import type { OffsetAtTime, PartitionLag, PartitionOffset, PollOptions } from './consumer-options.ts';
-import { RecordDeserializationError } from './consumer-record.ts';
 import type { Fetcher } from './fetcher.ts';
 import type { ConsumerGroup } from './groups/consumer-group.ts';
 import {

@@ -2,6 +2,7 @@ import { errorCodes } from '@naru/kafka-protocol';
 import { type Compression, encodeBatch } from '@naru/record';
 import { describe, expect, test } from 'vitest';
 import type { ConsumerOptions } from '../client.ts';
+import { type ConsumerRecord, RecordDeserializationError } from '../consumer-record.ts';
 import {
   ConfigError,
   CorruptRecordError,
@@ -14,7 +15,6 @@ import {
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 import type { ScriptedLog } from '../testing/scripted-log.ts';
 import type { Consumer } from './consumer.ts';
-import { type ConsumerRecord, RecordDeserializationError } from './consumer-record.ts';
 
 const tp = (partition = 0) => ({ topic: 't', partition });
 

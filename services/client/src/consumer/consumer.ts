@@ -2,7 +2,9 @@ import { within } from '@naru/runtime';
 import { type Notifier, notifier } from '../callbacks.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { PartitionInfo } from '../cluster/metadata.ts';
+import type { CommittedOffset, OffsetToCommit } from '../committed-offset.ts';
 import type { ConsumerConfig } from '../config.ts';
+import type { ConsumerRecord, PolledBatch } from '../consumer-record.ts';
 import { IllegalStateError, type KafkaError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { checkOptions, checkPartitions, checkTopic } from '../usage.ts';
@@ -23,12 +25,10 @@ import type {
   PollOptions,
 } from './consumer-options.ts';
 import { ConsumerPositions } from './consumer-positions.ts';
-import type { ConsumerRecord, PolledBatch } from './consumer-record.ts';
 import type { DecodingPollOptions } from './decode-limits.ts';
 import type { DeserializationCounters } from './deserialization.ts';
 import { Fetcher } from './fetcher.ts';
 import type { ApplicationMember } from './groups/application-member.ts';
-import type { CommittedOffset, OffsetToCommit } from './groups/committed-offset.ts';
 import { ConsumerGroup } from './groups/consumer-group.ts';
 import type { ConsumerHealth, MemberIdentity, RebalanceListener } from './groups/group-host.ts';
 import { without } from './groups/handover.ts';

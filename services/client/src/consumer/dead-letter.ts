@@ -1,3 +1,4 @@
+import type { ConsumerRecord } from '../consumer-record.ts';
 import {
   CorruptRecordError,
   DeliveryLimitError,
@@ -9,7 +10,6 @@ import {
 import type { ClientLogger } from '../logger.ts';
 import type { Producer } from '../producer/producer.ts';
 import { causesOf, textOf } from '../thrown.ts';
-import type { ConsumerRecord } from './consumer-record.ts';
 import type { RecordBytes } from './deserialization.ts';
 import { type DeadLetterWriter, describeError, placeOf } from './record-runner.ts';
 

@@ -2,11 +2,11 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { encodeBatch } from '@naru/record';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ConsumerOptions } from '../client.ts';
+import { RecordDeserializationError } from '../consumer-record.ts';
 import * as serdes from '../serialization/serdes.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 import { ScriptedGroups } from '../testing/scripted-groups.ts';
 import type { ScriptedLog } from '../testing/scripted-log.ts';
-import { RecordDeserializationError } from './consumer-record.ts';
 import { skippedRecordsMax } from './fetched-data.ts';
 
 /** Ten JSON records in batches of 3. Those in `bad` are invalid. */

@@ -1,10 +1,10 @@
+import { type ConsumerRecord, type Deserializers, RecordDeserializationError } from '../consumer-record.ts';
 import { channels } from '../diagnostics/channels.ts';
 import { ConfigError } from '../errors.ts';
 import type { ClientLogger } from '../logger.ts';
 import { type Content, copyOfContent } from '../rules/own-bytes.ts';
 import type { AsyncDeserializer } from '../serialization/serde.ts';
 import { messageOf } from '../thrown.ts';
-import { type ConsumerRecord, type Deserializers, RecordDeserializationError } from './consumer-record.ts';
 import { ConsumerRecord as ReadRecord } from './read-record.ts';
 
 /**

@@ -1,6 +1,8 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { backoffMs, sleep } from '@naru/runtime';
+import type { OffsetToCommit } from '../committed-offset.ts';
 import type { ConsumerConfig } from '../config.ts';
+import type { ConsumerRecord } from '../consumer-record.ts';
 import {
   CommitFailedError,
   ConfigError,
@@ -12,8 +14,6 @@ import {
 } from '../errors.ts';
 import type { Transaction } from '../producer/transactions/transaction.ts';
 import { partitionKey, type TopicPartition } from '../topic-partition.ts';
-import type { ConsumerRecord } from './consumer-record.ts';
-import type { OffsetToCommit } from './groups/committed-offset.ts';
 import type { ConsumerGroup } from './groups/consumer-group.ts';
 import type { HandlerRunsParts } from './handler-runs-parts.ts';
 import type { OpenRecords } from './open-records.ts';

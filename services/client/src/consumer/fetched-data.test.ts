@@ -1,7 +1,7 @@
 import zlib from 'node:zlib';
 import { BatchBuilder, CommittedBatches, DecodeBudget, encodeBatch, encodeMarker } from '@naru/record';
 import { expect, test } from 'vitest';
-import type { ConsumerRecord } from './consumer-record.ts';
+import type { ConsumerRecord } from '../consumer-record.ts';
 import { FetchedData } from './fetched-data.ts';
 import { PartitionState } from './partition-state.ts';
 

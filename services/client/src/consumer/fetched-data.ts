@@ -9,10 +9,10 @@ import {
   RecordReader,
   readBatchHeader,
 } from '@naru/record';
+import { type ConsumerRecord, type Deserializers, RecordDeserializationError } from '../consumer-record.ts';
 import { CorruptRecordError, KafkaError } from '../errors.ts';
 import { messageOf } from '../thrown.ts';
 import type { TopicPartition } from '../topic-partition.ts';
-import { type ConsumerRecord, type Deserializers, RecordDeserializationError } from './consumer-record.ts';
 import { ConsumerRecord as ReadRecord } from './read-record.ts';
 
 /** Maximum number of records that one read skips. In between, heartbeats, aborts and rebalances are handled. */

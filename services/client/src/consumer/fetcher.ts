@@ -3,6 +3,7 @@ import type { broker } from '@naru/rpc';
 import type { Cluster } from '../cluster/cluster.ts';
 import { Wakeups } from '../cluster/wakeups.ts';
 import { type ConsumerConfig, parseResetPolicy, type ResetPolicy } from '../config.ts';
+import type { Deserializers } from '../consumer-record.ts';
 import {
   InvalidMetadataError,
   type KafkaError,
@@ -13,7 +14,6 @@ import {
 import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
-import type { Deserializers } from './consumer-record.ts';
 import { FetchLane, type FetchTerms } from './fetch-lane.ts';
 import { FetchedData, lastBatch } from './fetched-data.ts';
 import type { PartitionState } from './partition-state.ts';

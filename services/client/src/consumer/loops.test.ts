@@ -1,11 +1,11 @@
 // Row 117: what a loop commits when it is left, restarted or given careless code.
 import { errorCodes } from '@naru/kafka-protocol';
 import { describe, expect, test } from 'vitest';
+import type { ConsumerRecord } from '../consumer-record.ts';
 import { ConfigError } from '../errors.ts';
 import { ScriptedReading } from '../testing/scripted-reading.ts';
 import type { Consumer } from './consumer.ts';
 import type { LoopOptions } from './consumer-options.ts';
-import type { ConsumerRecord } from './consumer-record.ts';
 
 const { play } = ScriptedReading;
 const place = { topic: 't', partition: 0 };

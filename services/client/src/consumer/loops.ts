@@ -1,8 +1,8 @@
+import type { OffsetToCommit } from '../committed-offset.ts';
+import type { ConsumerRecord, PolledBatch } from '../consumer-record.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
 import type { BatchesOptions, LoopOptions } from './consumer-options.ts';
-import type { ConsumerRecord, PolledBatch } from './consumer-record.ts';
 import type { DeliveryGate } from './delivery-gate.ts';
-import type { OffsetToCommit } from './groups/committed-offset.ts';
 import type { HeldRecords, Loop } from './held-records.ts';
 import type { LoopProgress } from './loop-progress.ts';
 import type { PartitionState } from './partition-state.ts';

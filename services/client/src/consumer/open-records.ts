@@ -1,5 +1,5 @@
 import { assert } from '@naru/runtime';
-import type { ConsumerRecord } from './consumer-record.ts';
+import type { ConsumerRecord } from '../consumer-record.ts';
 import type { Mark, Open } from './partition-progress.ts';
 import type { PartitionState } from './partition-state.ts';
 

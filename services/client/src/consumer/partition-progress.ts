@@ -1,4 +1,4 @@
-import type { ConsumerRecord } from './consumer-record.ts';
+import type { ConsumerRecord } from '../consumer-record.ts';
 
 /** An offset with the leader epoch that validates it, or -1. */
 export interface Mark {

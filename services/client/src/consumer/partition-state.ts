@@ -1,6 +1,6 @@
 import type { ResetPolicy } from '../config.ts';
+import type { ConsumerRecord } from '../consumer-record.ts';
 import type { KafkaError } from '../errors.ts';
-import type { ConsumerRecord } from './consumer-record.ts';
 import type { FetchedData } from './fetched-data.ts';
 import type { PartitionActivity } from './partition-activity.ts';
 import { type Mark, PartitionProgress } from './partition-progress.ts';

@@ -3,7 +3,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { channels } from '../diagnostics/channels.ts';
 import { announceReceived } from '../diagnostics/consumer-messages.ts';
 import { IllegalStateError, WakeupError } from '../errors.ts';
-import { EventLoopShare } from '../event-loop-share.ts';
+import { EventLoopShare } from '../rules/event-loop-share.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
 import type { BufferedRecords, TakeLimits } from './buffered-records.ts';
 import type { Fetcher } from './fetcher.ts';

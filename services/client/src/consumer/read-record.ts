@@ -1,8 +1,8 @@
 import type { BatchHeader, DecodedRecord } from '@naru/record';
+import type { ConsumedHeader, ConsumerRecord as Record } from '../consumer-record.ts';
 import { jsonOf } from '../json.ts';
 import type { Content } from '../rules/own-bytes.ts';
 import type { TopicPartition } from '../topic-partition.ts';
-import type { ConsumedHeader, ConsumerRecord as Record } from './consumer-record.ts';
 
 /** A record as it was read. The class name is that of the public type, so that printed records show it. */
 export class ConsumerRecord implements Record {

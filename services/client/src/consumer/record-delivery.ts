@@ -1,16 +1,16 @@
 import type { DecodeBudget } from '@naru/record';
 import type { Cluster } from '../cluster/cluster.ts';
+import type { OffsetToCommit } from '../committed-offset.ts';
 import type { ConsumerConfig } from '../config.ts';
+import type { ConsumerRecord, PolledBatch } from '../consumer-record.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
 import { BufferedRecords } from './buffered-records.ts';
 import { checkedMaxRecords, checkPollTimeout } from './checked-arguments.ts';
 import type { ConsumerLifecycle } from './consumer-lifecycle.ts';
 import type { BatchesOptions, ConsumerParts, LoopOptions } from './consumer-options.ts';
-import type { ConsumerRecord, PolledBatch } from './consumer-record.ts';
 import { type DecodingPollOptions, withinLimits } from './decode-limits.ts';
 import { DeliveryGate } from './delivery-gate.ts';
 import type { Fetcher } from './fetcher.ts';
-import type { OffsetToCommit } from './groups/committed-offset.ts';
 import type { ConsumerGroup } from './groups/consumer-group.ts';
 import { HandlerRuns } from './handler-runs.ts';
 import { HeldRecords } from './held-records.ts';

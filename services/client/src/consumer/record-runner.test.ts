@@ -2,10 +2,10 @@ import { encodeBatch } from '@naru/record';
 import { sleep } from '@naru/runtime';
 import { describe, expect, test } from 'vitest';
 import type { ConsumerOptions } from '../client.ts';
+import type { ConsumerRecord } from '../consumer-record.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 import { ScriptedGroups } from '../testing/scripted-groups.ts';
 import type { Consumer } from './consumer.ts';
-import type { ConsumerRecord } from './consumer-record.ts';
 
 async function setUp(partitions = 2, perPartition = 30) {
   const groups = new ScriptedGroups();

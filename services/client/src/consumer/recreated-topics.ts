@@ -1,6 +1,6 @@
 import type { Cluster } from '../cluster/cluster.ts';
+import type { OffsetToCommit } from '../committed-offset.ts';
 import { CommitFailedError } from '../errors.ts';
-import type { OffsetToCommit } from './groups/committed-offset.ts';
 import type { PartitionState } from './partition-state.ts';
 
 interface Parts<K, V> {

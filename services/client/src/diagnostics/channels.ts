@@ -1,7 +1,7 @@
 import { channel } from 'node:diagnostics_channel';
 import type { HeaderEntry } from '@naru/record';
-import type { ConsumerRecord, RecordDeserializationError } from '../consumer/consumer-record.ts';
-import type { OffsetToCommit } from '../consumer/groups/committed-offset.ts';
+import type { OffsetToCommit } from '../committed-offset.ts';
+import type { ConsumerRecord, RecordDeserializationError } from '../consumer-record.ts';
 import type { KafkaError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 

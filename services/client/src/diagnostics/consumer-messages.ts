@@ -1,5 +1,5 @@
 import type { Clock } from '@naru/runtime';
-import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import type { ConsumerRecord } from '../consumer-record.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { type AssignmentMessage, channels, type ReceiveMessage } from './channels.ts';
 

@@ -9,8 +9,8 @@ import {
   type Runtime,
   type Timer,
 } from '@naru/runtime';
-import type { Authenticate } from '../cluster/authentication.ts';
-import { covers } from '../cluster/expected-broker.ts';
+import type { Authenticate } from '../authentication/authentication.ts';
+import { covers } from '../authentication/expected-broker.ts';
 import { ThrottlingQuotaExceededError } from '../errors.ts';
 import { KafkaConnection } from './connection.ts';
 import { saslPeer } from './sasl.ts';

@@ -13,7 +13,7 @@ import {
 } from '@naru/kafka-protocol';
 import { defaultRpcLimits, type NodeIdentity, RpcError, WrongPeerError } from '@naru/rpc';
 import { type Address, type Connection, formatAddress, sleep } from '@naru/runtime';
-import { checkClusterId } from '../cluster/expected-broker.ts';
+import { checkClusterId } from '../authentication/expected-broker.ts';
 import { SerializationError, UnsupportedVersionError } from '../errors.ts';
 import { featureOf } from './features.ts';
 import type { Throttle, Throttles } from './throttles.ts';

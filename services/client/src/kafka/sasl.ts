@@ -1,6 +1,6 @@
 import { apis, errorCodes } from '@naru/kafka-protocol';
 import { type broker, RpcError } from '@naru/rpc';
-import type { SaslPeer } from '../cluster/authentication.ts';
+import type { SaslPeer } from '../authentication/authentication.ts';
 import type { KafkaConnection } from './connection.ts';
 
 /** Carries the messages of one SASL exchange in SaslHandshake and SaslAuthenticate. */

@@ -1,6 +1,6 @@
 import type { Clock } from '@naru/runtime';
 import { type Link, ROOT_CONTEXT, SpanKind, SpanStatusCode } from '@opentelemetry/api';
-import type { ConsumedHeader } from '../consumer/consumer-record.ts';
+import type { ConsumedHeader } from '../consumer-record.ts';
 import type { AcknowledgeMessage, CommitMessage, ReceiveMessage } from '../diagnostics/channels.ts';
 import { errorAttributes, names, operations, placeAttributes, readerAttributes } from './attributes.ts';
 import type { Instruments } from './instruments.ts';

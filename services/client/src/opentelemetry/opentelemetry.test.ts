@@ -23,7 +23,7 @@ import {
   SimpleSpanProcessor,
 } from '@opentelemetry/sdk-trace-base';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
-import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import type { ConsumerRecord } from '../consumer-record.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 import { ScriptedGroups } from '../testing/scripted-groups.ts';
 import { instrument, traced } from './index.ts';

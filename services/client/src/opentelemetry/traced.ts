@@ -1,6 +1,6 @@
 import { createClientRuntime } from '@naru/runtime/node';
 import { context, ROOT_CONTEXT, type Span, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
-import type { ConsumerBatch, ConsumerRecord } from '../consumer/consumer-record.ts';
+import type { ConsumerBatch, ConsumerRecord } from '../consumer-record.ts';
 import { errorAttributes, names, operations, placeAttributes } from './attributes.ts';
 import { linksTo } from './consumer-telemetry.ts';
 import { createInstruments, type Instruments, type TelemetryOptions } from './instruments.ts';

@@ -4,10 +4,10 @@ import type { broker } from '@naru/rpc';
 import { expect, test } from 'vitest';
 import type { ProducerOptions } from '../client.ts';
 import { InvalidRecordError, OutOfOrderSequenceError, TimeoutError, UnsupportedVersionError } from '../errors.ts';
+import type { RecordMetadata } from '../producer-record.ts';
 import { type ProduceScript, ScriptedCluster } from '../testing/scripted-cluster.ts';
 import type { ScriptedLog } from '../testing/scripted-log.ts';
 import type { Producer } from './producer.ts';
-import type { RecordMetadata } from './producer-record.ts';
 
 type Settled = PromiseSettledResult<RecordMetadata>[];
 

@@ -12,15 +12,6 @@ export interface SendOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** Options of `close`. */
-export interface CloseOptions {
-  /**
-   * Time limit in milliseconds, after which pending records fail. By default, only `delivery.timeout.ms` limits each
-   * record.
-   */
-  readonly timeoutMs?: number | undefined;
-}
-
 /** The state of a producer. */
 export interface ProducerHealth {
   /**

@@ -11,10 +11,10 @@ import {
   SendManyError,
   UnknownTopicOrPartitionError,
 } from '../errors.ts';
+import type { RecordMetadata } from '../producer-record.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 import type { ScriptedLog } from '../testing/scripted-log.ts';
 import type { Producer } from './producer.ts';
-import type { RecordMetadata } from './producer-record.ts';
 
 async function setUp(options: ProducerOptions<never, never> = {}, partitions = 1, brokers = 1) {
   const cluster = await ScriptedCluster.start(brokers);

@@ -9,13 +9,13 @@ import {
   SerializationError,
   TimeoutError,
 } from '../errors.ts';
+import type { ProducerRecord, RecordMetadata } from '../producer-record.ts';
 import type { Serializer } from '../serialization/serde.ts';
 import type { OutgoingRecord } from './accumulator.ts';
 import type { HeldSend } from './held-sends.ts';
 import { IgnoredOptions } from './ignored-options.ts';
 import type { PartitionFunction } from './partitioner.ts';
 import type { SendOptions } from './producer-options.ts';
-import type { ProducerRecord, RecordMetadata } from './producer-record.ts';
 import { RecordEncoder } from './record-encoder.ts';
 import type { Notify, SendCallback } from './send-callback.ts';
 import { asSendError, cancelledError, type SendQueues } from './send-queues.ts';

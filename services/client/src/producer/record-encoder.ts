@@ -1,11 +1,11 @@
 import { closest } from '@naru/config';
 import type { HeaderEntry } from '@naru/record';
 import { KafkaError, SerializationError } from '../errors.ts';
+import type { HeadersInput, HeaderValue, ProducerRecord } from '../producer-record.ts';
 import { copyOfBytes, mayShareBytes } from '../rules/own-bytes.ts';
 import { isNothing } from '../serialization/only-null.ts';
 import type { SerializeContext, Serializer } from '../serialization/serde.ts';
 import { catchIfPromise, messageOf } from '../thrown.ts';
-import type { HeadersInput, HeaderValue, ProducerRecord } from './producer-record.ts';
 
 export interface EncodedRecord {
   readonly key: Uint8Array | null;

@@ -1,4 +1,4 @@
-import type { RecordMetadata as Metadata } from './producer-record.ts';
+import type { RecordMetadata as Metadata } from '../producer-record.ts';
 
 /** The metadata of a written record. The class name is that of the public type, so that printed metadata show it. */
 export class RecordMetadata implements Metadata {

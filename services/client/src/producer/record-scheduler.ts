@@ -2,6 +2,7 @@ import type { schedules } from '@naru/rpc';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ProducerConfig } from '../config.ts';
 import { IllegalStateError } from '../errors.ts';
+import type { ProducerRecord } from '../producer-record.ts';
 import { ruleWarnings } from '../schedules/rule-warnings.ts';
 import { ScheduleChanges } from '../schedules/schedule-changes.ts';
 import { newTopicMs } from '../schedules/schedule-link.ts';
@@ -13,7 +14,6 @@ import {
   timingOf,
 } from '../schedules/schedule-options.ts';
 import { checkOptions, isText, mustBe } from '../usage.ts';
-import type { ProducerRecord } from './producer-record.ts';
 import type { RecordAdmission } from './record-admission.ts';
 import type { TopicRoute, TopicRouter } from './topic-router.ts';
 

@@ -1,6 +1,6 @@
 import type { KafkaError } from '../errors.ts';
+import type { ProducerRecord } from '../producer-record.ts';
 import type { HeldSend, HeldSends } from './held-sends.ts';
-import type { ProducerRecord } from './producer-record.ts';
 import type { SendCallback } from './send-callback.ts';
 import type { ListSender } from './send-many.ts';
 

@@ -1,5 +1,5 @@
 import type { KafkaError } from '../errors.ts';
-import type { RecordMetadata } from './producer-record.ts';
+import type { RecordMetadata } from '../producer-record.ts';
 
 /**
  * Called once, with either the error or the metadata. Whatever it throws or rejects with after an error becomes an

@@ -1,7 +1,7 @@
 import type { Runtime } from '@naru/runtime';
 import { type KafkaError, SendManyError } from '../errors.ts';
-import { EventLoopShare } from '../event-loop-share.ts';
-import type { ProducerRecord, RecordMetadata } from './producer-record.ts';
+import type { ProducerRecord, RecordMetadata } from '../producer-record.ts';
+import { EventLoopShare } from '../rules/event-loop-share.ts';
 import type { SendCallback } from './send-callback.ts';
 import type { SendCall } from './waiting-send.ts';
 

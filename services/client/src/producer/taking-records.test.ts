@@ -5,11 +5,11 @@ import { describe, expect, test } from 'vitest';
 import type { ProducerOptions } from '../client.ts';
 import { ConfigError } from '../errors.ts';
 import { silentLogger } from '../logger.ts';
+import type { ProducerRecord } from '../producer-record.ts';
 import { clientHost, ScriptedCluster } from '../testing/scripted-cluster.ts';
 import { ScriptedTransactions } from '../testing/scripted-transactions.ts';
 import { onUncaught } from '../testing/uncaught-errors.ts';
 import type { Producer } from './producer.ts';
-import type { ProducerRecord } from './producer-record.ts';
 
 type Options = ProducerOptions<Uint8Array | string, Uint8Array | string>;
 const states = ['unknown topic', 'known topic', 'full buffer'] as const;

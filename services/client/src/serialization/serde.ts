@@ -1,4 +1,4 @@
-import type { ConsumedHeader } from '../consumer/consumer-record.ts';
+import type { ConsumedHeader } from '../consumer-record.ts';
 
 /** Context of a value to serialize. Headers that a serializer adds are written with the record. */
 export interface SerializeContext {

@@ -128,7 +128,7 @@ export function uuid(): Serde<string> {
   };
 }
 
-export { type JsonOptions, json } from '../json-serde.ts';
+export { type JsonOptions, json } from './json-serde.ts';
 
 /** Accepts only null, for topics whose keys or values are always null. */
 export function nothing(): Serde<null> {

@@ -1,8 +1,8 @@
 import { encodeBatch } from '@naru/record';
 import type { ConsumerOptions } from '../client.ts';
 import type { Consumer } from '../consumer/consumer.ts';
-import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import type { RebalanceListener } from '../consumer/groups/group-host.ts';
+import type { ConsumerRecord } from '../consumer-record.ts';
 import { WakeupError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';

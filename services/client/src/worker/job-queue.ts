@@ -1,7 +1,7 @@
 import { ackTypes } from '@naru/rpc';
 import { Fifo } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
-import { EventLoopShare } from '../event-loop-share.ts';
+import { EventLoopShare } from '../rules/event-loop-share.ts';
 import { CrashIsolation, type Neighbour } from './crash-isolation.ts';
 import type { Job } from './job.ts';
 import type { OutageDetector } from './outage-detector.ts';

@@ -1,6 +1,6 @@
 import type { shares } from '@naru/rpc';
 import { assert } from '@naru/runtime';
-import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import type { ConsumerRecord } from '../consumer-record.ts';
 import type { KafkaError } from '../errors.ts';
 import type { OriginalBatch } from './original-batch.ts';
 

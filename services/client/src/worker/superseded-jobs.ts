@@ -1,5 +1,5 @@
 import type { Clock } from '@naru/runtime';
-import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import type { ConsumerRecord } from '../consumer-record.ts';
 
 /** While more rules are being skipped, the job of each further rule runs. */
 export const skippedRulesMax = 10_000;

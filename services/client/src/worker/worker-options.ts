@@ -1,7 +1,7 @@
 import type { WorkerConfigInput } from '../config.ts';
 import { checkTopics } from '../consumer/checked-arguments.ts';
-import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import type { DeadLetterFunction, RetryOptions } from '../consumer/record-runner.ts';
+import type { ConsumerRecord } from '../consumer-record.ts';
 import { ConfigError } from '../errors.ts';
 import type { AsyncDeserializer } from '../serialization/serde.ts';
 import { isCount, isListOf, isObject, isText } from '../usage.ts';

@@ -1,13 +1,13 @@
 import { Alarm, formatMs, randomUuid } from '@naru/runtime';
 import { captureContext } from '../async-context.ts';
+import type { CloseOptions } from '../closing.ts';
 import type { ConsumerConfig } from '../config.ts';
 import { closeTimeoutMs } from '../consumer/consumer-lifecycle.ts';
-import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { until } from '../consumer/groups/processed-commits.ts';
 import { callingHandlerMs } from '../consumer/record-runner.ts';
+import type { ConsumerRecord } from '../consumer-record.ts';
 import { channels } from '../diagnostics/channels.ts';
 import { AuthorizationError, IllegalStateError, type KafkaError } from '../errors.ts';
-import type { CloseOptions } from '../producer/producer-options.ts';
 import { checkOptions } from '../usage.ts';
 import { GroupSettings } from './group-settings.ts';
 import type { Job } from './job.ts';

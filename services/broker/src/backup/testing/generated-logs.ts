@@ -1,8 +1,8 @@
 import { encodeBatch, encodeMarker, readBatchHeader, setBaseOffset, setPartitionLeaderEpoch } from '@naru/record';
 import fc from 'fast-check';
-import { wholeCopy } from '../core/extension.ts';
-import type { Manifest } from '../core/manifest.ts';
-import { ManifestBuilder, type SealedObject } from '../core/manifest-builder.ts';
+import { wholeCopy } from '../../backup-core/extension.ts';
+import type { Manifest } from '../../backup-core/manifest.ts';
+import { ManifestBuilder, type SealedObject } from '../../backup-core/manifest-builder.ts';
 
 /** One offset of a log. Producer 0 writes without transactions. */
 export interface Entry {

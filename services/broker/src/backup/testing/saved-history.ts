@@ -1,11 +1,11 @@
 import { type ObjectStore, ObjectStoreError, wholeBody } from '@naru/runtime';
-import { BackupStore } from '../core/backup-store.ts';
-import { hashOf, type ObjectId } from '../core/document.ts';
-import { commonEnd, extensionOf, wholeCopy } from '../core/extension.ts';
-import { entryKey, objectKey, pointName, pointsFolder } from '../core/keys.ts';
-import { type DataObject, type EpochStart, encodeManifest, type Manifest } from '../core/manifest.ts';
-import { pack } from '../core/pages.ts';
-import { encodePoint } from '../core/point.ts';
+import { BackupStore } from '../../backup-core/backup-store.ts';
+import { hashOf, type ObjectId } from '../../backup-core/document.ts';
+import { commonEnd, extensionOf, wholeCopy } from '../../backup-core/extension.ts';
+import { entryKey, objectKey, pointName, pointsFolder } from '../../backup-core/keys.ts';
+import { type DataObject, type EpochStart, encodeManifest, type Manifest } from '../../backup-core/manifest.ts';
+import { pack } from '../../backup-core/pages.ts';
+import { encodePoint } from '../../backup-core/point.ts';
 
 export const partitionId = { topicId: 'topic', partition: 0 };
 

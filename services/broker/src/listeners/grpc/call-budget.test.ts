@@ -1,8 +1,8 @@
 import { brokerMethods, createRpc, type RpcChannel } from '@naru/rpc';
 import { createSimulation, type Simulation } from '@naru/runtime/simulated';
 import { beforeEach, expect, test } from 'vitest';
-import { RequestMetrics } from '../../observability/traffic/request-metrics.ts';
 import { entry } from '../../requests/unary-entry.ts';
+import { RequestMetrics } from '../../traffic/request-metrics.ts';
 import { RequestBudget } from '../limits/request-budget.ts';
 import { unaryServices } from './grpc-services.ts';
 

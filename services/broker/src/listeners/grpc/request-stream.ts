@@ -1,8 +1,8 @@
 import { RpcError, type RpcStream, type StreamEvents } from '@naru/rpc';
-import type { LaterWork, RequestMetrics, RequestTimer } from '../../observability/traffic/request-metrics.ts';
 import { entriesOf } from '../../requests/limits/request-lists.ts';
 import type { ResponseShare } from '../../requests/limits/response-memory.ts';
 import type { QuotaClient } from '../../security/quotas/quota-ledger.ts';
+import type { LaterWork, RequestMetrics, RequestTimer } from '../../traffic/request-metrics.ts';
 import type { ClientLimits } from '../limits/client-limits.ts';
 import type { QuotaEnforcer } from '../limits/quota-enforcer.ts';
 import type { RequestBudget } from '../limits/request-budget.ts';

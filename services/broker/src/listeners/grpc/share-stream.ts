@@ -1,6 +1,5 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { RpcStream, StreamEvents, shares } from '@naru/rpc';
-import type { RequestTimer } from '../../observability/traffic/request-metrics.ts';
 import { entriesOf } from '../../requests/limits/request-lists.ts';
 import type { ResponseShare } from '../../requests/limits/response-memory.ts';
 import { type Delivery, emptyDelivery, type ShareSession } from '../../requests/shares/share-session.ts';
@@ -8,6 +7,7 @@ import type { ShareSessions } from '../../requests/shares/share-sessions.ts';
 import type { Caller } from '../../security/caller.ts';
 import type { QuotaClient } from '../../security/quotas/quota-ledger.ts';
 import { invalidRequest, type ShareError } from '../../shares/core/share-rules.ts';
+import type { RequestTimer } from '../../traffic/request-metrics.ts';
 import type { SharedResources } from '../shared-resources.ts';
 import { StreamBackpressure } from './stream-backpressure.ts';
 

@@ -17,13 +17,13 @@ import {
   releaseBytes,
   retainAll,
 } from '@naru/runtime';
-import type { RequestMetrics, RequestTimer } from '../../observability/traffic/request-metrics.ts';
 import { apiVersionsKey, unsupportedApiVersions } from '../../requests/kafka/api-versions.ts';
 import { withExpectedErrors } from '../../requests/kafka/expected-errors.ts';
 import type { KafkaApi, KafkaCaller, KafkaResult } from '../../requests/kafka/kafka-api.ts';
 import type { KafkaRegistry } from '../../requests/kafka/registry.ts';
 import type { ResponseReader, ResponseShare } from '../../requests/limits/response-memory.ts';
 import type { ClientSession } from '../../security/caller.ts';
+import type { RequestMetrics, RequestTimer } from '../../traffic/request-metrics.ts';
 import { type ClientLimits, isHeartbeat, isJoin } from '../limits/client-limits.ts';
 import type { QuotaEnforcer } from '../limits/quota-enforcer.ts';
 import type { Pausable, RequestBudget } from '../limits/request-budget.ts';

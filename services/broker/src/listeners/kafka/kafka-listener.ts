@@ -1,11 +1,11 @@
 import type { Logger } from '@naru/observability';
 import type { Clock, Connection, Timer, Timers } from '@naru/runtime';
 import { TurnScheduler } from '@naru/runtime';
-import type { RequestMetrics } from '../../observability/traffic/request-metrics.ts';
 import type { KafkaRegistry } from '../../requests/kafka/registry.ts';
 import type { AuditLog } from '../../security/audit-log.ts';
 import type { ClientSession } from '../../security/caller.ts';
 import type { Authenticator } from '../../security/sasl/authenticator.ts';
+import type { RequestMetrics } from '../../traffic/request-metrics.ts';
 import { DisconnectLog } from '../disconnect-log.ts';
 import type { ClientLimits } from '../limits/client-limits.ts';
 import { closeIdleConnections, idleCheckIntervalMs } from '../limits/idle-connections.ts';

@@ -1,9 +1,9 @@
 import type { CallContext, StreamContext } from '@naru/rpc';
 import type { Runtime } from '@naru/runtime';
-import type { RequestTimer } from '../../observability/traffic/request-metrics.ts';
 import type { ClientSession } from '../../security/caller.ts';
 import type { ClientQuotas } from '../../security/quotas/client-quotas.ts';
 import type { QuotaClient } from '../../security/quotas/quota-ledger.ts';
+import type { RequestTimer } from '../../traffic/request-metrics.ts';
 import { ThrottledCalls } from '../grpc/throttled-calls.ts';
 import type { Pausable } from './request-budget.ts';
 import { Throttles } from './throttles.ts';

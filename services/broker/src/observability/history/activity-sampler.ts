@@ -4,11 +4,11 @@ import type { Clock, Steps, TurnScheduler } from '@naru/runtime';
 import type { GroupCoordinator } from '../../groups/coordinator/group-coordinator.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type { RequestMetrics } from '../../traffic/request-metrics.ts';
+import type { TopicTraffic } from '../../traffic/topic-traffic.ts';
 import { type CommittedTopic, committedTopics, hasMembers } from '../committed-topics.ts';
 import { Foremost } from '../foremost.ts';
 import { sharePositions } from '../share-positions.ts';
-import type { RequestMetrics } from '../traffic/request-metrics.ts';
-import type { TopicTraffic } from '../traffic/topic-traffic.ts';
 import { lagSeriesMax } from './cluster-history.ts';
 
 export interface ActivitySources {

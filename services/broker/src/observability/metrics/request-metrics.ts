@@ -1,5 +1,5 @@
 import type { Column, Distribution, Meter, Metrics } from '@naru/observability';
-import type { RequestMetrics, RequestStats } from '../traffic/request-metrics.ts';
+import type { RequestMetrics, RequestStats } from '../../traffic/request-metrics.ts';
 
 /** Request counts, step durations and errors, by API. */
 export function registerRequestMetrics(metrics: Metrics, requests: RequestMetrics): void {

@@ -1,5 +1,5 @@
 import type { Column, Metrics } from '@naru/observability';
-import type { ReplicaTraffic, TopicTraffic } from '../traffic/topic-traffic.ts';
+import type { ReplicaTraffic, TopicTraffic } from '../../traffic/topic-traffic.ts';
 
 /** The maximum number of topics with their own series. */
 export const topicSeriesMax = 1_000;

@@ -1,5 +1,5 @@
 import { peerMethods, type replication } from '@naru/rpc';
-import type { Manifest } from '../../backup/core/manifest.ts';
+import type { Manifest } from '../../backup-core/manifest.ts';
 import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
 import type { LogConfig } from '../../log/log-config.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';

@@ -1,5 +1,5 @@
 import { within } from '@naru/runtime';
-import type { Manifest } from '../../backup/core/manifest.ts';
+import type { Manifest } from '../../backup-core/manifest.ts';
 import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { CleanupGate, LogName } from '../../log/log-manager-options.ts';

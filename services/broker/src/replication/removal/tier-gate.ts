@@ -1,4 +1,4 @@
-import type { Manifest } from '../../backup/core/manifest.ts';
+import type { Manifest } from '../../backup-core/manifest.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { endTiering, recordOffload } from '../../metadata/partition-change.ts';
 import { RemovalCheck } from '../tiering/removal-check.ts';

@@ -4,7 +4,7 @@ import { LogWorld, topicId } from '../../log/testing/log-world.ts';
 import { permit } from '../../log/testing/permit.ts';
 import { logStartOf } from '../../metadata/log-start.ts';
 import type { PartitionState } from '../../metadata/partition-state.ts';
-import { ReplicaTraffic } from '../../observability/traffic/topic-traffic.ts';
+import { ReplicaTraffic } from '../../traffic/topic-traffic.ts';
 import type { Registrations } from '../core/leader-state.ts';
 import { Partition, type PartitionOptions } from '../partition.ts';
 import { DeletedRecords } from '../removal/deleted-records.ts';

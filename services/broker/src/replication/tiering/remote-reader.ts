@@ -1,8 +1,8 @@
 import { batchesOf, DecodeBudget, decodedBatchBytesMax } from '@naru/record';
 import { assert } from '@naru/runtime';
-import type { Abort, Block } from '../../backup/core/footer.ts';
-import { type DataObject, type Entry, type Manifest, partitionKey } from '../../backup/core/manifest.ts';
-import { between, holding, objectsOf } from '../../backup/core/pages.ts';
+import type { Abort, Block } from '../../backup-core/footer.ts';
+import { type DataObject, type Entry, type Manifest, partitionKey } from '../../backup-core/manifest.ts';
+import { between, holding, objectsOf } from '../../backup-core/pages.ts';
 import type { AbortedTransaction, FetchedBatches, TimestampOffset } from '../../log/log-types.ts';
 import { findInBatches } from '../../log/segment/segment-reader.ts';
 import { DownloadCache } from './download-cache.ts';

@@ -1,8 +1,8 @@
 import type { Runtime } from '@naru/runtime';
-import type { BackupStore } from '../../backup/core/backup-store.ts';
-import { entryKey, isPointLost } from '../../backup/core/keys.ts';
-import { type Check, damageOf } from '../../backup/core/object-check.ts';
-import { between } from '../../backup/core/pages.ts';
+import type { BackupStore } from '../../backup-core/backup-store.ts';
+import { entryKey, isPointLost } from '../../backup-core/keys.ts';
+import { type Check, damageOf } from '../../backup-core/object-check.ts';
+import { between } from '../../backup-core/pages.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { Damage } from '../../metadata/backup-state.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';

@@ -1,5 +1,5 @@
-import type { Manifest } from '../../backup/core/manifest.ts';
-import { between, holding, unpack } from '../../backup/core/pages.ts';
+import type { Manifest } from '../../backup-core/manifest.ts';
+import { between, holding, unpack } from '../../backup-core/pages.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { EpochEndOffset, FetchedBatches, TimestampOffset } from '../../log/log-types.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';

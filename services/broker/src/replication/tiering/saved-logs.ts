@@ -1,9 +1,9 @@
 import type { Logger } from '@naru/observability';
 import { ObjectStoreError, RateLimit, type Runtime, Slots, within } from '@naru/runtime';
-import type { BackupStore } from '../../backup/core/backup-store.ts';
-import { BackupObjectError } from '../../backup/core/document.ts';
-import type { Footer } from '../../backup/core/footer.ts';
-import { entryKey, kindOf, parsePointName, partitionFolder } from '../../backup/core/keys.ts';
+import type { BackupStore } from '../../backup-core/backup-store.ts';
+import { BackupObjectError } from '../../backup-core/document.ts';
+import type { Footer } from '../../backup-core/footer.ts';
+import { entryKey, kindOf, parsePointName, partitionFolder } from '../../backup-core/keys.ts';
 import {
   type DataObject,
   type Manifest,
@@ -11,10 +11,10 @@ import {
   type PageContent,
   type PartitionId,
   partitionKey,
-} from '../../backup/core/manifest.ts';
-import { holding, type PageSource, unpack } from '../../backup/core/pages.ts';
-import type { SavedPartition } from '../../backup/core/point.ts';
-import type { Partitions } from '../../backup/core/point-partitions.ts';
+} from '../../backup-core/manifest.ts';
+import { holding, type PageSource, unpack } from '../../backup-core/pages.ts';
+import type { SavedPartition } from '../../backup-core/point.ts';
+import type { Partitions } from '../../backup-core/point-partitions.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { type BackupState, isExcluded } from '../../metadata/backup-state.ts';

@@ -1,6 +1,6 @@
 import { assert } from '@naru/runtime';
-import { type Entry, isPage, type Manifest } from '../../backup/core/manifest.ts';
-import { between, holding, objectsOf, type PageSource, unpack } from '../../backup/core/pages.ts';
+import { type Entry, isPage, type Manifest } from '../../backup-core/manifest.ts';
+import { between, holding, objectsOf, type PageSource, unpack } from '../../backup-core/pages.ts';
 import { type LogConfig, unlimited } from '../../log/log-config.ts';
 import type { EpochEndOffset } from '../../log/log-types.ts';
 import { isExpired, showsAge } from '../../log/retention.ts';

@@ -1,8 +1,8 @@
 import { type BatchView, batchesOf, DecodeBudget, decodedBatchBytesMax, understatesTimestamp } from '@naru/record';
 import type { Clock } from '@naru/runtime';
-import type { Block } from '../../backup/core/footer.ts';
-import type { DataObject, Entry, Manifest } from '../../backup/core/manifest.ts';
-import { between, holding, objectsOf } from '../../backup/core/pages.ts';
+import type { Block } from '../../backup-core/footer.ts';
+import type { DataObject, Entry, Manifest } from '../../backup-core/manifest.ts';
+import { between, holding, objectsOf } from '../../backup-core/pages.ts';
 import type { TimestampOffset } from '../../log/log-types.ts';
 import { findInBatches } from '../../log/segment/segment-reader.ts';
 import { decodeMaxTimestamp } from '../../log/segment/understated-batches.ts';

@@ -1,7 +1,7 @@
 import type { Api, Decoded, Encodable, Fields, VersionRange } from '@naru/kafka-protocol';
 import type { LazySet } from '@naru/runtime';
-import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
 import type { Caller } from '../../security/caller.ts';
+import type { LaterWork } from '../../traffic/request-metrics.ts';
 import type { Needs } from '../authorization/required-acls.ts';
 import { smallCost } from '../limits/request-costs.ts';
 import type { ResponseShare } from '../limits/response-memory.ts';

@@ -1,7 +1,7 @@
 import { apis, errorCodes, kafkaError, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import { attributeBits, batchHeaderBytes, batchLayout, batchSizeAt, compressions, currentMagic } from '@naru/record';
 import type { broker } from '@naru/rpc';
-import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
+import type { LaterWork } from '../../traffic/request-metrics.ts';
 import { closeOnError } from '../produce/close-on-error.ts';
 import { produceNeeds, transactionalIdDenial } from '../produce/produce-authorization.ts';
 import { type KafkaApi, type KafkaCall, kafkaApi } from './kafka-api.ts';

@@ -1,8 +1,8 @@
 import { readInt64 } from '@naru/record';
 import { joinBytes, releaseBytes } from '@naru/runtime';
-import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { AppendOutcome } from '../../replication/partition-outcomes.ts';
+import type { LaterWork } from '../../traffic/request-metrics.ts';
 
 /** Maximum size of a combined write. A larger request is written without copying. */
 const combinedBytesMax = 64 * 1024;

@@ -1,10 +1,10 @@
 import type { broker } from '@naru/rpc';
 import { type Deadlines, type Expiring, releaseAll, retainAll } from '@naru/runtime';
-import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
 import type { AckOutcome, AckWaiter } from '../../replication/ack-queue.ts';
 import { ackCodeOf, codeOf } from '../../replication/error-codes.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type { LaterWork } from '../../traffic/request-metrics.ts';
 
 const noOffset = -1;
 

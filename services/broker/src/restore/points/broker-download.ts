@@ -1,7 +1,7 @@
 import type { Logger } from '@naru/observability';
 import { backoffMs, isObjectStoreError, type ObjectStore, objectStoreOf, type Runtime, sleep } from '@naru/runtime';
-import { type Entry, type PartitionId, partitionKey } from '../../backup/core/manifest.ts';
-import type { SavedPartition } from '../../backup/core/point.ts';
+import { type Entry, type PartitionId, partitionKey } from '../../backup-core/manifest.ts';
+import type { SavedPartition } from '../../backup-core/point.ts';
 import { forEachConcurrently } from '../../log/concurrently.ts';
 import type { LogConfig } from '../../log/log-config.ts';
 import type { LogManager } from '../../log/log-manager.ts';

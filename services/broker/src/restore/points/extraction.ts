@@ -1,9 +1,9 @@
 import { type BatchHeader, batchesOf, type DecodedRecord, decodeRecords } from '@naru/record';
 import { groupBy } from '@naru/runtime';
-import type { Abort } from '../../backup/core/footer.ts';
-import type { DataObject, Entry, Manifest } from '../../backup/core/manifest.ts';
-import { objectsOf } from '../../backup/core/pages.ts';
-import type { SavedPartition } from '../../backup/core/point.ts';
+import type { Abort } from '../../backup-core/footer.ts';
+import type { DataObject, Entry, Manifest } from '../../backup-core/manifest.ts';
+import { objectsOf } from '../../backup-core/pages.ts';
+import type { SavedPartition } from '../../backup-core/point.ts';
 import { forEachConcurrently } from '../../log/concurrently.ts';
 import { Outcomes } from './outcomes.ts';
 import { objectsOfEach, readAhead } from './read-ahead.ts';

@@ -1,9 +1,9 @@
 import { ProtocolError } from '@naru/kafka-protocol';
 import { batchesOf, decodeRecords } from '@naru/record';
-import type { OpenTransaction } from '../../backup/core/footer.ts';
-import type { Manifest } from '../../backup/core/manifest.ts';
-import { objectsOf } from '../../backup/core/pages.ts';
-import type { SavedPartition } from '../../backup/core/point.ts';
+import type { OpenTransaction } from '../../backup-core/footer.ts';
+import type { Manifest } from '../../backup-core/manifest.ts';
+import { objectsOf } from '../../backup-core/pages.ts';
+import type { SavedPartition } from '../../backup-core/point.ts';
 import { forEachConcurrently } from '../../log/concurrently.ts';
 import { transactionsTopic } from '../../transactions/coordinator/transactions-topic.ts';
 import type { Transaction } from '../../transactions/core/transaction.ts';

@@ -1,4 +1,4 @@
-import type { DataObject } from '../../backup/core/manifest.ts';
+import type { DataObject } from '../../backup-core/manifest.ts';
 
 /** These limits hide the latency of the store, and keep the memory independent of the size of a backup. */
 const requestsMax = 32;

@@ -1,9 +1,9 @@
 import { batchesOf, encodeMarker } from '@naru/record';
 import { assert } from '@naru/runtime';
-import type { LoadedObject } from '../../backup/core/backup-store.ts';
-import { type DataObject, type Manifest, totalsOf } from '../../backup/core/manifest.ts';
-import { between, holding, objectsOf, type PageSource, unpack } from '../../backup/core/pages.ts';
-import type { SavedPartition } from '../../backup/core/point.ts';
+import type { LoadedObject } from '../../backup-core/backup-store.ts';
+import { type DataObject, type Manifest, totalsOf } from '../../backup-core/manifest.ts';
+import { between, holding, objectsOf, type PageSource, unpack } from '../../backup-core/pages.ts';
+import type { SavedPartition } from '../../backup-core/point.ts';
 import { assignOffsets } from '../../log/log-validator.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { PartitionState } from '../../metadata/partition-state.ts';

@@ -1,6 +1,6 @@
 import { type Random, randomUuid } from '@naru/runtime';
-import { partitionKey } from '../../backup/core/manifest.ts';
-import type { SavedZnode } from '../../backup/core/point.ts';
+import { partitionKey } from '../../backup-core/manifest.ts';
+import type { SavedZnode } from '../../backup-core/point.ts';
 import { encodeBackupState, isExcluded } from '../../metadata/backup-state.ts';
 import { encodePartitionState } from '../../metadata/partition-state-codec.ts';
 import { dependsOnStore } from '../../metadata/tiered-topics.ts';

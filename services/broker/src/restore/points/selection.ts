@@ -1,9 +1,9 @@
 import { isObjectStoreError, type ObjectStore } from '@naru/runtime';
-import { BackupStore, listBackups } from '../../backup/core/backup-store.ts';
-import { BackupObjectError } from '../../backup/core/document.ts';
-import { type ListedPoint, parsePointName } from '../../backup/core/keys.ts';
-import { partitionKey } from '../../backup/core/manifest.ts';
-import type { Point, SavedPartition, SavedZnode, WholePoint } from '../../backup/core/point.ts';
+import { BackupStore, listBackups } from '../../backup-core/backup-store.ts';
+import { BackupObjectError } from '../../backup-core/document.ts';
+import { type ListedPoint, parsePointName } from '../../backup-core/keys.ts';
+import { partitionKey } from '../../backup-core/manifest.ts';
+import type { Point, SavedPartition, SavedZnode, WholePoint } from '../../backup-core/point.ts';
 import { applySnapshot } from '../../metadata/metadata-builder.ts';
 import { emptyImage, type MetadataImage } from '../../metadata/metadata-image.ts';
 

@@ -1,4 +1,4 @@
-import type { SavedZnode } from '../../backup/core/point.ts';
+import type { SavedZnode } from '../../backup-core/point.ts';
 import { defaultBrokerConfig, type MetadataImage } from '../../metadata/metadata-image.ts';
 import { encodeConfig } from '../../metadata/znode-codecs.ts';
 import { paths } from '../../metadata/znode-paths.ts';

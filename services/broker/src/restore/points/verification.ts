@@ -1,7 +1,7 @@
-import { BackupObjectError } from '../../backup/core/document.ts';
-import type { Entry, Manifest } from '../../backup/core/manifest.ts';
-import { objectsOf, type PageSource } from '../../backup/core/pages.ts';
-import type { SavedPartition } from '../../backup/core/point.ts';
+import { BackupObjectError } from '../../backup-core/document.ts';
+import type { Entry, Manifest } from '../../backup-core/manifest.ts';
+import { objectsOf, type PageSource } from '../../backup-core/pages.ts';
+import type { SavedPartition } from '../../backup-core/point.ts';
 import { forEachConcurrently } from '../../log/concurrently.ts';
 import { objectsOfEach, readAhead } from './read-ahead.ts';
 import type { SelectedPoint } from './selection.ts';

@@ -1,6 +1,7 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { sleep } from '@naru/runtime';
 import { describe, expect, test } from 'vitest';
+import type { ConsumerRecord } from '../../consumer-record.ts';
 import {
   CommitFailedError,
   FencedInstanceIdError,
@@ -11,7 +12,6 @@ import {
 } from '../../errors.ts';
 import type { ScriptedLog } from '../../testing/scripted-log.ts';
 import { fill, Member, setUp, textOf, until } from '../../testing/scripted-members.ts';
-import type { ConsumerRecord } from '../consumer-record.ts';
 
 describe('joining', () => {
   test('a single member gets all partitions, reads them and commits the processed offsets', async () => {

@@ -2,6 +2,7 @@ import { sleep } from '@naru/runtime';
 import { captureContext, type InContext } from '../../async-context.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { CoordinatorLink } from '../../cluster/coordinator-link.ts';
+import type { CommittedOffset, OffsetToCommit } from '../../committed-offset.ts';
 import type { ConsumerConfig } from '../../config.ts';
 import { CommitFailedError, IllegalStateError, type KafkaError, RebalanceInProgressError } from '../../errors.ts';
 import { errorFromRpc } from '../../errors-from-wire.ts';
@@ -9,7 +10,6 @@ import type { TopicPartition } from '../../topic-partition.ts';
 import type { ApplicationMember } from './application-member.ts';
 import type { GroupAssignor } from './assignors/assignor.ts';
 import { ClassicRebalancer, type RebalancerParts } from './classic-rebalancer.ts';
-import type { CommittedOffset, OffsetToCommit } from './committed-offset.ts';
 import { assignorsOf } from './group-assignment.ts';
 import type {
   ConsumerHealth,

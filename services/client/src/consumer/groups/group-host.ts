@@ -1,6 +1,6 @@
+import type { CommittedOffset, OffsetToCommit } from '../../committed-offset.ts';
 import type { KafkaError } from '../../errors.ts';
 import type { TopicPartition } from '../../topic-partition.ts';
-import type { CommittedOffset, OffsetToCommit } from './committed-offset.ts';
 
 /**
  * Callbacks for assignment changes. They run during `poll` or an iteration, which waits for the returned promise. A

@@ -3,6 +3,7 @@ import { groupMethods, type groups } from '@naru/rpc';
 import { sleep, within } from '@naru/runtime';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { CoordinatorLink } from '../../cluster/coordinator-link.ts';
+import { type CommittedOffset, type OffsetToCommit, wireOffset } from '../../committed-offset.ts';
 import type { ConsumerConfig } from '../../config.ts';
 import { channels } from '../../diagnostics/channels.ts';
 import {
@@ -15,7 +16,6 @@ import {
 } from '../../errors.ts';
 import { errorFromCode } from '../../errors-from-wire.ts';
 import { partitionKey, type TopicPartition } from '../../topic-partition.ts';
-import type { CommittedOffset, OffsetToCommit } from './committed-offset.ts';
 import type { MemberIdentity } from './group-host.ts';
 
 export interface OffsetCommitsParts {
@@ -257,19 +257,6 @@ function rebalancing(): KafkaError {
   return new RebalanceInProgressError(
     'the group is rebalancing; the offsets were not committed: poll, then commit again',
   );
-}
-
-/** Throws `IllegalStateError` for an invalid offset or partition. */
-export function wireOffset(given: OffsetToCommit): groups.CommittedOffset {
-  const { topic, partition, leaderEpoch, metadata } = given;
-  const offset = Number(given.offset);
-  if (!Number.isSafeInteger(offset) || offset < 0) {
-    throw new IllegalStateError(`${given.offset} is not an offset`, { topic, partition });
-  }
-  if (!Number.isSafeInteger(partition) || partition < 0) {
-    throw new IllegalStateError(`${partition} is not a partition`, { topic });
-  }
-  return { topic, partition, offset, leaderEpoch: leaderEpoch ?? -1, metadata: metadata ?? '' };
 }
 
 function committedOffset(partition: TopicPartition, found: groups.FetchedOffset | undefined): CommittedOffset {

@@ -1,8 +1,8 @@
 import { within } from '@naru/runtime';
 import type { Cluster } from '../../cluster/cluster.ts';
+import type { OffsetToCommit } from '../../committed-offset.ts';
 import type { ConsumerConfig } from '../../config.ts';
 import type { TopicPartition } from '../../topic-partition.ts';
-import type { OffsetToCommit } from './committed-offset.ts';
 import type { GroupHost } from './group-host.ts';
 import type { SkippedCommits } from './skipped-commits.ts';
 

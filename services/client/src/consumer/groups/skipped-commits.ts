@@ -1,5 +1,5 @@
 import type { Cluster } from '../../cluster/cluster.ts';
-import type { OffsetToCommit } from './committed-offset.ts';
+import type { OffsetToCommit } from '../../committed-offset.ts';
 import type { GroupHost } from './group-host.ts';
 
 export interface SkippedCommitsParts {

@@ -1,6 +1,6 @@
-import type { OffsetToCommit } from '../../consumer/groups/committed-offset.ts';
+import type { OffsetToCommit } from '../../committed-offset.ts';
+import type { ProducerRecord, RecordMetadata } from '../../producer-record.ts';
 import type { SendOptions } from '../producer-options.ts';
-import type { ProducerRecord, RecordMetadata } from '../producer-record.ts';
 import type { SendCallback } from '../send-callback.ts';
 import type { GroupOfOffsets } from './group-of-offsets.ts';
 

@@ -2,9 +2,8 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { abortable as untilAborted } from '../../abortable.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { Waiters } from '../../cluster/waiters.ts';
+import { type OffsetToCommit, wireOffset } from '../../committed-offset.ts';
 import type { ProducerConfig } from '../../config.ts';
-import type { OffsetToCommit } from '../../consumer/groups/committed-offset.ts';
-import { wireOffset } from '../../consumer/groups/offset-commits.ts';
 import {
   CommitFailedError,
   IllegalStateError,

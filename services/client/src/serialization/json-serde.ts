@@ -1,8 +1,8 @@
-import { ConfigError } from './errors.ts';
+import { ConfigError } from '../errors.ts';
+import { withOwnBytes } from '../rules/own-bytes.ts';
 import { type Conversion, checkRestored, exactText, exactValue } from './json-exact.ts';
-import { withOwnBytes } from './rules/own-bytes.ts';
-import type { Serde } from './serialization/serde.ts';
-import { type StandardSchema, validated } from './serialization/standard-schema.ts';
+import type { Serde } from './serde.ts';
+import { type StandardSchema, validated } from './standard-schema.ts';
 
 /** Options of `serdes.json`. */
 export interface JsonOptions {

@@ -1,4 +1,4 @@
-import type { ZnodeFields } from '../../metadata/znode-fields.ts';
+import type { ZnodeFields } from '../metadata/znode-fields.ts';
 import { decodeDocument, encodeDocument, longOf } from './document.ts';
 
 /** A data object consists of record batches, as they are in a log, followed by this footer. */

@@ -1,5 +1,5 @@
 // B7: which cluster may change the objects of a backup.
-import type { BackupState } from '../../metadata/backup-state.ts';
+import type { BackupState } from '../metadata/backup-state.ts';
 
 /** A restore changes the id of a cluster, and a recovery of its metadata changes the generation. */
 export type Owner = Pick<BackupState, 'clusterId' | 'generation'>;

@@ -1,7 +1,7 @@
-import { identifyClientErrors } from '../error-identity.ts';
-import { type ErrorOptions, SerializationError } from '../errors.ts';
-import type { TopicPartition } from '../topic-partition.ts';
-import type { OffsetToCommit } from './groups/committed-offset.ts';
+import type { OffsetToCommit } from './committed-offset.ts';
+import { identifyClientErrors } from './error-identity.ts';
+import { type ErrorOptions, SerializationError } from './errors.ts';
+import type { TopicPartition } from './topic-partition.ts';
 
 /** A header of a consumed record. A null value differs from an empty one. */
 export type ConsumedHeader = readonly [name: string, value: Buffer | null];

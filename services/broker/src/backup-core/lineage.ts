@@ -1,6 +1,6 @@
 // What a listing of the points shows: which of them have expired, and whether another cluster writes to the store.
 import { groupBy } from '@naru/runtime';
-import type { BackupState } from '../../metadata/backup-state.ts';
+import type { BackupState } from '../metadata/backup-state.ts';
 import type { ListedPoint } from './keys.ts';
 
 /** The named point and its ancestors, newest first, as far as the listing has them. */

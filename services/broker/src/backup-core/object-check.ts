@@ -1,4 +1,4 @@
-import type { Damage } from '../../metadata/backup-state.ts';
+import type { Damage } from '../metadata/backup-state.ts';
 import type { BackupStore } from './backup-store.ts';
 import { BackupObjectError } from './document.ts';
 import type { Block } from './footer.ts';

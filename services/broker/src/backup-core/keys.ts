@@ -2,7 +2,7 @@
  * The keys of a backup, below its id. Every key contains the hash of its object, so a request that the store applies
  * late or twice cannot change anything.
  */
-import type { BackupState } from '../../metadata/backup-state.ts';
+import type { BackupState } from '../metadata/backup-state.ts';
 import type { ObjectId } from './document.ts';
 import { type Entry, isPage, type PartitionId, partitionKey } from './manifest.ts';
 import { type PointHeader, pointKinds } from './point.ts';

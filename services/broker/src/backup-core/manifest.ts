@@ -1,4 +1,4 @@
-import type { ZnodeFields } from '../../metadata/znode-fields.ts';
+import type { ZnodeFields } from '../metadata/znode-fields.ts';
 import {
   decodeDocument,
   documentBytesMax,

@@ -1,4 +1,4 @@
-import { ZnodeDecodeError } from '../../metadata/znode-fields.ts';
+import { ZnodeDecodeError } from '../metadata/znode-fields.ts';
 
 /** More than the largest znode needs if each of its bytes is escaped. */
 const pieceBytesMax = 8 * 1024 * 1024;

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { encodeJson, ZnodeDecodeError, ZnodeFields } from '../../metadata/znode-fields.ts';
+import { encodeJson, ZnodeDecodeError, ZnodeFields } from '../metadata/znode-fields.ts';
 
 /** The latest stored format. Every document carries the number of the first format that could express it. */
 export const backupFormat = 2;

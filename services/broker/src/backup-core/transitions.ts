@@ -1,6 +1,6 @@
 // Every change of `/backup`. The callers decide whether a change applies, and `assertTransition` checks its result.
 import { assert } from '@naru/runtime';
-import { type BackupState, type Damage, isRoundRunning } from '../../metadata/backup-state.ts';
+import { type BackupState, type Damage, isRoundRunning } from '../metadata/backup-state.ts';
 import { isPointLost, kindOf, type ListedPoint, parseObjectKey, parsePointName, pointsFolder } from './keys.ts';
 import { mayWrite, type Owner, restoredCluster } from './ownership.ts';
 

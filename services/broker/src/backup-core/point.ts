@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { ZnodeFields } from '../../metadata/znode-fields.ts';
+import { ZnodeFields } from '../metadata/znode-fields.ts';
 import { decodeDocument, encodeDocument, keyPartOf, longOf, type ObjectId, objectIdOf } from './document.ts';
 import { ListSplitter } from './list-splitter.ts';
 import type { PartitionId } from './manifest.ts';

@@ -1,6 +1,6 @@
 // Row 118: a backlog with synchronous work leaves turns for timers, and for the other consumers.
 import { expect, test } from 'vitest';
-import { ScriptedReading } from './testing/scripted-reading.ts';
+import { ScriptedReading } from '../testing/scripted-reading.ts';
 
 const groupId = '';
 const ways: Record<string, (scene: ScriptedReading, work: () => void) => Promise<void>> = {

@@ -1,4 +1,4 @@
-import type { PartitionImage } from '../../metadata/metadata-image.ts';
+import type { PartitionImage } from '../metadata/metadata-image.ts';
 
 export type Pair = readonly [uploader: number, witness: number];
 
