@@ -1,27 +1,69 @@
 import { serdes } from '@naru/client';
-import { expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { connect } from './cells/connect.ts';
+import { sdk } from './cells/sdk.ts';
+import { streams } from './cells/streams.ts';
 import { keysBySerde } from './model/inputs.ts';
-import { loadSdk, runProgram } from './run.ts';
+import { cellsOf } from './rules.ts';
+import { kindOf, kinds, loadSdk, runProgram } from './run.ts';
 import { surfaceOf } from './surface.ts';
 
-const sampleSize = 30;
-const sampleSizeMax = 1_000;
+const programsPerKind = 3;
+const programsPerKindMax = 100;
 
-test('careless applications use every method and option of the SDK, which keeps its promises', async () => {
-  const sdk = await loadSdk();
-  const ofStreams = ['write', 'close', 'abort'].map((name) => `StreamWriter.${name}`);
-  let unused = new Set([...surfaceOf(['Client', 'Producer', 'Transaction', 'Consumer', 'Worker']), ...ofStreams]);
-  expect([...unused]).toEqual(
-    expect.arrayContaining(['Consumer.run(attempts)', 'Producer.flush(signal)', 'Worker.asyncDispose']),
-  );
-  // A change of the SDK changes the programs, so the sample grows until it is complete.
-  for (let seed = 1; seed <= (unused.size === 0 ? sampleSize : sampleSizeMax); seed++) {
-    const { violations, used } = await runProgram(seed, sdk);
-    expect([...violations], `npm run sim:applications -- --seed ${seed}`).toEqual([]);
-    unused = unused.difference(used);
-  }
-  expect([...unused], 'add a case to tests/simulation/applications/programs').toEqual([]);
-}, 300_000);
+const ofStreams = ['write', 'close', 'abort'].map((name) => `StreamWriter.${name}`);
+const sdkCalls = [...surfaceOf(['Client', 'Producer', 'Transaction', 'Consumer', 'Worker']), ...ofStreams];
+const components = [
+  { name: 'the SDK', component: sdk, calls: sdkCalls },
+  { name: 'Streams', component: streams, calls: [] },
+  { name: 'Connect', component: connect, calls: [] },
+];
+
+describe.each(components)('careless applications of $name', ({ component, calls }) => {
+  const cells = cellsOf(component);
+  const seen = { used: new Set(), exercised: new Set(), violations: [] };
+
+  beforeAll(async () => {
+    const code = await loadSdk();
+    const isComplete = () => calls.every((one) => seen.used.has(one)) && cells.every((one) => seen.exercised.has(one));
+    // A change of the product changes the programs, so the sample grows until it is complete.
+    for (let seed = 1; seed <= kinds.length * (isComplete() ? programsPerKind : programsPerKindMax); seed++) {
+      if (!component.kinds.includes(kindOf(seed))) continue;
+      const { violations, used, exercised } = await runProgram(seed, code);
+      for (const name of used) seen.used.add(name);
+      for (const cell of exercised) seen.exercised.add(cell);
+      for (const [rule, details] of violations)
+        seen.violations.push(`npm run sim:applications -- --seed ${seed}: ${rule}: ${details}`);
+    }
+  }, 300_000);
+
+  test('find no broken rule', () => expect(seen.violations).toEqual([]));
+
+  test.each(cells)('exercise %s', (cell) => expect([...seen.exercised]).toContain(cell));
+
+  test('exercise no cell that is exempt or unknown', () =>
+    expect(
+      [...seen.exercised].filter((cell) => !components.some((one) => cellsOf(one.component).includes(cell))),
+    ).toEqual([]));
+
+  test('have an entry point for each member that runs their code', () => {
+    const members = Object.values(component.entryPoints).flatMap((entryPoint) => entryPoint.members);
+    expect(new Set(members), 'add it to tests/simulation/applications/cells').toEqual(new Set(component.surface()));
+  });
+
+  if (calls.length === 0) return;
+  test('use every method and option', () => {
+    expect(calls).toEqual(
+      expect.arrayContaining(['Consumer.run(attempts)', 'Producer.flush(signal)', 'Worker.asyncDispose']),
+    );
+    const unused = calls.filter((name) => !seen.used.has(name));
+    expect(unused, 'add a case to tests/simulation/applications/programs').toEqual([]);
+  });
+});
+
+test('every kind of program belongs to a component', () => {
+  expect(components.flatMap(({ component }) => component.kinds).sort()).toEqual(kinds.toSorted());
+});
 
 test('keys have the type of every deserializer', () => {
   expect(Object.keys(keysBySerde).sort()).toEqual(Object.keys(serdes).sort());

@@ -3,6 +3,7 @@ import type * as client from '@naru/client';
 import { type Runtime, sleep } from '@naru/runtime';
 import { SeededRandom, type Simulation } from '@naru/runtime/simulated';
 import type * as streams from '@naru/streams';
+import { cellName, type Rule } from './rules.ts';
 import type { Stage } from './stage.ts';
 
 /** The code under test, which may come from another checkout. */
@@ -20,6 +21,8 @@ export class Program {
   readonly violations = new Map<string, string>();
   /** The methods and options that the program has used, with the names of `surface.ts`. */
   readonly used = new Set<string>();
+  /** The cells of `rules.ts` that the program has exercised. */
+  readonly exercised = new Set<string>();
   readonly unsettled = new Set<{ readonly name: string }>();
   /** Rejected promises that callbacks have returned although the SDK expects none. */
   readonly ownRejections = new WeakSet<object>();
@@ -105,6 +108,11 @@ export class Program {
 
   note(text: string, ...values: readonly unknown[]): void {
     this.transcript?.push(`${this.sim.nowMs.toFixed(1).padStart(9)}  ${text} ${values.map(show).join(', ')}`.trimEnd());
+  }
+
+  /** Call this where the program has just done what the rule protects against, and a check would see the harm. */
+  exercise(entryPoint: string, rule: Rule): void {
+    this.exercised.add(cellName(entryPoint, rule));
   }
 
   check(holds: boolean, rule: string, ...details: readonly unknown[]): void {

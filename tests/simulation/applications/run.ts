@@ -12,7 +12,7 @@ import { transactionProgram } from './programs/transactions.ts';
 import { workerProgram } from './programs/workers.ts';
 import { Stage } from './stage.ts';
 
-/** The last digit of a seed selects the kind. */
+/** The seeds take these kinds in turn. */
 const programs = {
   producer: producerProgram,
   transactions: transactionProgram,

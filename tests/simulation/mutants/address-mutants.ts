@@ -50,7 +50,7 @@ export const addressMutants: readonly Mutant[] = [
   },
   {
     name: 'accept-an-old-broker-of-another-cluster',
-    file: `${sdk}expected-broker.ts`,
+    file: 'services/client/src/authentication/expected-broker.ts',
     line: "if (found && found !== expected.clusterId) throw new WrongPeerError(address, expected, 'a broker of another cluster');",
     wrong: "if (false) throw new WrongPeerError(address, expected, 'a broker of another cluster');",
     guard,

@@ -1,0 +1,7 @@
+import type { Component } from '../rules.ts';
+
+export const connect: Component = {
+  kinds: [],
+  surface: () => [],
+  entryPoints: {},
+};

@@ -1,0 +1,7 @@
+import type { Component } from '../rules.ts';
+
+export const streams: Component = {
+  kinds: ['streams'],
+  surface: () => [],
+  entryPoints: {},
+};
