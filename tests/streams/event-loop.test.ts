@@ -1,5 +1,7 @@
+import { Client } from '@naru/client';
 import { type KStream, type KTable, StreamsBuilder, windows } from '@naru/streams';
 import { expect, test } from 'vitest';
+import { taskClock } from '../../services/connect/src/tasks/task-clock.ts';
 import { slowFunction } from '../harness/slow-function.ts';
 import { text, World } from './simulated-world.ts';
 
@@ -45,4 +47,34 @@ test.each(Object.entries(places))('a backlog does not block the event loop: 2 ms
   expect(calls.count).toBeGreaterThanOrEqual(length);
   expect(calls.blockedMsMax).toBeLessThanOrEqual(20);
   expect(warnings).toEqual([]);
+});
+
+test('the slices of consumers, Streams applications and Connect tasks in one process do not add up', async () => {
+  const world = await World.start(['a']);
+  await world.write('a', ...Array.from({ length }, (_, i) => ({ key: `${i}`, value: '' })));
+  const { runtime, slow, calls } = slowFunction(world.sim.addNode('slow').runtime, 2);
+  const client = new Client({ bootstrapServers: 'b1:9092', runtime, logger: false, autoOffsetReset: 'earliest' });
+  const builder = new StreamsBuilder();
+  builder.stream('a', text).mapValues(slow);
+  const applications = ['one', 'two', 'three'].map((applicationId) =>
+    world.launch(() => builder.build(), { runtime, applicationId, processingGuarantee: 'at_least_once', consumer: {} }),
+  );
+  const task = taskClock(runtime, new AbortController().signal);
+  let hasBegun = false;
+  const compute = async () => {
+    while (calls.count === 0) await task.sleep(1);
+    hasBegun = true;
+    for (let i = 0; i < length; i++) slow(await task.yield());
+  };
+  const consume = async () => {
+    const consumer = client.consumer();
+    consumer.assign([0, 1].map((partition) => ({ topic: 'a', partition })));
+    while (!hasBegun) await task.sleep(1);
+    await consumer.run({}, () => void slow(0));
+  };
+  for (let i = 0; i < 10; i++) void Promise.all([compute(), consume()]);
+  await world.sim.runFor(15_000);
+  expect(calls.count).toBe((applications.length + 20) * length);
+  expect(calls.blockedMsMax).toBeLessThanOrEqual(20);
+  await world.sim.complete(client.close());
 });

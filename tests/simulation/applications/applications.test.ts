@@ -4,7 +4,7 @@ import { connect } from './cells/connect.ts';
 import { sdk } from './cells/sdk.ts';
 import { streams } from './cells/streams.ts';
 import { keysBySerde } from './model/inputs.ts';
-import { cellsOf } from './rules.ts';
+import { type Component, cellsOf } from './rules.ts';
 import { kindOf, kinds, loadSdk, runProgram } from './run.ts';
 import { surfaceOf } from './surface.ts';
 
@@ -13,7 +13,7 @@ const programsPerKindMax = 100;
 
 const ofStreams = ['write', 'close', 'abort'].map((name) => `StreamWriter.${name}`);
 const sdkCalls = [...surfaceOf(['Client', 'Producer', 'Transaction', 'Consumer', 'Worker']), ...ofStreams];
-const components = [
+const components: { name: string; component: Component; calls: string[] }[] = [
   { name: 'the SDK', component: sdk, calls: sdkCalls },
   { name: 'Streams', component: streams, calls: [] },
   { name: 'Connect', component: connect, calls: [] },
@@ -21,7 +21,7 @@ const components = [
 
 describe.each(components)('careless applications of $name', ({ component, calls }) => {
   const cells = cellsOf(component);
-  const seen = { used: new Set(), exercised: new Set(), violations: [] };
+  const seen = { used: new Set<string>(), exercised: new Set<string>(), violations: [] as string[] };
 
   beforeAll(async () => {
     const code = await loadSdk();

@@ -1,7 +1,7 @@
+import { EventLoopShare } from '@naru/client/internal';
 import { sleep } from '@naru/runtime';
 import type { ActiveTask } from '../worker/active-task.ts';
-import type { Problem, ThreadContext } from '../worker/thread-context.ts';
-import { type Turn, turnMs } from '../worker/turn.ts';
+import { type Problem, type ThreadContext, turnMs } from '../worker/thread-context.ts';
 import { InputWatch, type WatchParts } from './input-watch.ts';
 import { isTimeSensitive, type OrderPlan } from './order-plan.ts';
 import { ProgressLookup } from './progress-lookup.ts';
@@ -106,14 +106,15 @@ export class TimeOrder {
    * An earlier release resumes at the committed offset, and would repeat the processed records after it. Tasks that
    * may move to such a member therefore process the records that they hold first, for up to `waitMs`.
    */
-  async handOver(leaving: readonly ActiveTask[], waitMs: number, turn: Turn): Promise<void> {
+  async handOver(leaving: readonly ActiveTask[], waitMs: number): Promise<void> {
     const holding = () => leaving.filter(({ mergedInputs }) => mergedInputs.some(({ length }) => length > 0));
     if (holding().length > 0) await this.#checkMembers();
     if (!this.#isMixed) return;
     this.configure(leaving);
+    const share = EventLoopShare.of(this.#context.runtime);
     for (const deadlineMs = this.#nowMs() + waitMs; holding().length > 0 && this.#nowMs() < deadlineMs; ) {
-      turn.begin();
-      for (const active of holding()) active.processBuffered(turnMs);
+      await share.turn(turnMs);
+      for (const active of holding()) active.processBuffered(share.remainingMs);
       await sleep(this.#context.runtime.timers, 1);
     }
     for (const { id: taskId, mergedInputs } of holding())

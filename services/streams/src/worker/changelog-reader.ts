@@ -8,11 +8,11 @@ import {
   type TopicDescription,
   type TopicPartition,
 } from '@naru/client';
+import { EventLoopShare } from '@naru/client/internal';
 import { sleep } from '@naru/runtime';
 import { isRecoverable } from './recoverable-errors.ts';
 import type { ChangelogBounds, ReadChangelog, Restoration } from './restoration.ts';
-import type { ThreadContext } from './thread-context.ts';
-import { Turn } from './turn.ts';
+import { type ThreadContext, turnMs } from './thread-context.ts';
 
 /** A poll that finds only transaction markers does not return early, and a changelog often ends with a marker. */
 const pollMs = { restoring: 20, following: 200 };
@@ -140,12 +140,12 @@ export class ChangelogReader {
   }
 
   async #readAll(): Promise<void> {
-    const turn = new Turn(this.#context.runtime);
+    const share = EventLoopShare.of(this.#context.runtime);
     this.#isReading = true;
     try {
       while (this.#readings.size > 0) {
-        await this.#poll(turn).catch((error) => this.#recover(error));
-        await turn.next();
+        await this.#poll(share).catch((error) => this.#recover(error));
+        await share.turn(turnMs);
       }
     } catch (error) {
       this.#listener.onError(error);
@@ -153,7 +153,7 @@ export class ChangelogReader {
     this.#isReading = false;
   }
 
-  async #poll(turn: Turn): Promise<void> {
+  async #poll(share: EventLoopShare): Promise<void> {
     const lagging = [...this.#restorations.keys()].filter(({ isCaughtUp }) => !isCaughtUp);
     const global: ConsumerRecord[] = [];
     let reading: Reading | undefined;
@@ -164,9 +164,8 @@ export class ChangelogReader {
       else reading?.restoration.apply(reading.changelog, record);
     }
     // Only these records reach the application's functions. Other readings could begin again during a pause.
-    turn.begin();
     for (const record of global) {
-      if (turn.isOver) await turn.next();
+      if (share.remainingMs <= 0) await share.turn(turnMs);
       reading = this.#readings.get(keyOf(record));
       reading?.restoration.apply(reading.changelog, record);
     }

@@ -1,12 +1,12 @@
 import type { Client, Consumer } from '@naru/client';
+import { EventLoopShare } from '@naru/client/internal';
 import { sleep } from '@naru/runtime';
 import { nameOf } from '../application/plan.ts';
 import { Sensor } from '../metrics/sensor.ts';
 import type { ActiveTask } from './active-task.ts';
 import { Output } from './output.ts';
 import { Purge } from './purge.ts';
-import type { ThreadContext } from './thread-context.ts';
-import type { Turn } from './turn.ts';
+import { type ThreadContext, turnMs } from './thread-context.ts';
 
 /** Exceeding one of these limits triggers an early commit. */
 const uncommittedBytesMax = 64 * 1_024 * 1_024;
@@ -28,7 +28,6 @@ export class Commits {
   readonly #context: ThreadContext;
   readonly #client: Client;
   readonly #consumer: Consumer;
-  readonly #turn: Turn;
   readonly #purge: Purge;
   /** When the last commit of an awaited task began and ended. It begins with the wait for the task's promises. */
   readonly #reports = new WeakMap<ActiveTask, { readonly startMs: number; readonly endMs?: number }>();
@@ -39,7 +38,7 @@ export class Commits {
   #committedAtMs: number;
   #flushedAtMs = 0;
 
-  constructor(context: ThreadContext, client: Client, consumer: Consumer, turn: Turn) {
+  constructor(context: ThreadContext, client: Client, consumer: Consumer) {
     const { topology, settings } = context;
     const repartitionTopics = Array.from(topology.internalTopics, (one) =>
       nameOf(topology, one, settings.applicationId),
@@ -47,7 +46,6 @@ export class Commits {
     this.#context = context;
     this.#client = client;
     this.#consumer = consumer;
-    this.#turn = turn;
     this.#purge = new Purge(client.admin(), new Set(repartitionTopics), () => this.#nowMs());
     this.#output = new Output(context, client);
     this.#committedAtMs = this.#nowMs();
@@ -170,7 +168,7 @@ export class Commits {
     const flushed: ActiveTask[] = [];
     for (const active of tasks) {
       do {
-        if (active.task.isFlushing) await this.#turn.next();
+        if (active.task.isFlushing) await EventLoopShare.of(this.#context.runtime).turn(turnMs);
         if (active.task.flush()) flushed.push(active);
       } while (active.task.isFlushing && this.isReady);
     }

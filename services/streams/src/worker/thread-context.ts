@@ -47,3 +47,6 @@ export interface ThreadContext {
   readonly onStatus: (status: ThreadStatus) => void;
   readonly onRestore: (progress: RestoreProgress) => void;
 }
+
+/** The slice of the event loop that a thread asks for. Each slice also polls and sends, so a shorter one is slower. */
+export const turnMs = 10;

@@ -1,4 +1,5 @@
 import { Client, type ConsumerRecord } from '@naru/client';
+import { EventLoopShare } from '@naru/client/internal';
 import { sleep, type Timer } from '@naru/runtime';
 import type { Membership, MembershipListener, TaskAssignment } from '../assignment/member.ts';
 import { type Metric, metricsOf, timings } from '../metrics/metric.ts';
@@ -15,8 +16,7 @@ import { memberReport } from './member-report.ts';
 import { isGroupError, isRecoverable } from './recoverable-errors.ts';
 import { TaskManager } from './task-manager.ts';
 import { activeTaskMetrics, restorationMetrics } from './task-metrics.ts';
-import type { Problem, ThreadContext } from './thread-context.ts';
-import { Turn, turnMs } from './turn.ts';
+import { type Problem, type ThreadContext, turnMs } from './thread-context.ts';
 
 /** The maximum wait of a poll, because timed work is due even when no records arrive. */
 const pollMs = 50;
@@ -35,7 +35,7 @@ export class Worker implements MembershipListener {
   readonly #tasks: TaskManager;
   readonly #order: TimeOrder;
   readonly #commits: Commits;
-  readonly #turn: Turn;
+  readonly #share: EventLoopShare;
   readonly #processed: Sensor;
   readonly #checkClock: () => void;
   #hosts: TaskAssignment['hosts'] = new Map();
@@ -55,7 +55,7 @@ export class Worker implements MembershipListener {
     const { settings, runtime, logger } = context;
     const wake = (): void => this.#wake();
     const isTurnOver = (): boolean => {
-      const { isOver } = this.#turn;
+      const isOver = this.#share.remainingMs <= 0;
       if (isOver) wake();
       return isOver;
     };
@@ -71,7 +71,7 @@ export class Worker implements MembershipListener {
       warn: (fields: object, message: string) => logger.warn(fields, message),
     };
     this.#context = context;
-    this.#turn = new Turn(runtime);
+    this.#share = EventLoopShare.of(runtime);
     this.#client = new Client({ ...settings.client, logger });
     this.#membership = join(context, this.#client, {
       offsetSums: () => this.#tasks.offsetSums(),
@@ -83,7 +83,7 @@ export class Worker implements MembershipListener {
     this.#globals = new GlobalStores(context, reader, host);
     this.#tasks = new TaskManager(context, reader, this.#membership.consumer, { ...host, isTurnOver });
     this.#order = new TimeOrder(context, { plan, admin: this.#client.admin(), membership: this.#membership, wake });
-    this.#commits = new Commits(context, this.#client, this.#membership.consumer, this.#turn);
+    this.#commits = new Commits(context, this.#client, this.#membership.consumer);
     this.#checkClock = watchClock(runtime.clock, logger);
     this.#processed = new Sensor(() => runtime.clock.monotonicMs());
   }
@@ -185,7 +185,6 @@ export class Worker implements MembershipListener {
     if (!this.#globals.isReady) return sleep(runtime.timers, turnMs);
     if (!this.#commits.isReady) await this.#startCommits();
     const records = await this.#poll();
-    this.#turn.begin();
     this.#order.configure(this.#tasks.running);
     this.#tasks.add(records);
     if (!this.#commits.isReady || this.#failure !== undefined) return;
@@ -210,7 +209,7 @@ export class Worker implements MembershipListener {
   }
 
   async #poll(): Promise<readonly ConsumerRecord[]> {
-    await this.#turn.next();
+    await this.#share.turn(turnMs);
     this.#wait = this.#hasWork ? undefined : new AbortController();
     try {
       return await this.#membership.consumer.poll(this.#hasWork ? 0 : pollMs, { signal: this.#wait?.signal });
@@ -234,8 +233,8 @@ export class Worker implements MembershipListener {
     const { running } = this.#tasks;
     let count = 0;
     for (const active of running) {
-      if (this.#turn.isOver) await this.#turn.next();
-      count += active.takeTurn(turnMs / running.length);
+      if (this.#share.remainingMs <= 0) await this.#share.turn(turnMs);
+      count += active.takeTurn(Math.min(this.#share.remainingMs, turnMs / running.length));
     }
     if (count === 0) return 0;
     this.#hasWork = true;
@@ -251,7 +250,7 @@ export class Worker implements MembershipListener {
     const { running } = this.#tasks;
     if (running.length === 0 || this.#isOverdue) return;
     const awaited = running.filter(({ id }) => leaving.includes(id));
-    await this.#order.handOver(awaited, waitMs, this.#turn);
+    await this.#order.handOver(awaited, waitMs);
     if (!(await this.#commits.commitNow(running, awaited, waitMs))) this.#rollBack();
   }
 
