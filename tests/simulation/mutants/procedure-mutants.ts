@@ -4,6 +4,12 @@ const broker = 'services/broker/src/';
 const registration = `${broker}metadata/registration.ts`;
 const election = `${broker}controller/core/leader-election.ts`;
 const ofScenarios = { guard: 'row 122: R7', test: 'tests/simulation/procedures/two-processes.test.ts' };
+const ofClaims = {
+  file: `${broker}metadata/broker-process.ts`,
+  line: 'return zxid === this.#current?.[1] || (sessionId !== undefined && this.#claimSessions.has(sessionId));',
+  guard: 'row 122',
+  test: `${broker}metadata/registration.test.ts`,
+};
 const ofRivals = {
   file: registration,
   line: 'if (isSameId && !registrant.process.hasRegistered && !(await registrant.respondsElsewhere(other))) return;',
@@ -19,6 +25,8 @@ export const procedureMutants: readonly Mutant[] = [
     wrong: '',
     guard: 'row 122: R1',
   },
+  { ...ofClaims, name: 'inherit-from-a-clone', wrong: 'return this.hasRegistered && sessionId !== undefined;' },
+  { ...ofClaims, name: 'disown-an-unanswered-claim', wrong: 'return zxid === this.#current?.[1];' },
   {
     name: 'inherit-from-a-new-disk',
     file: election,

@@ -28,6 +28,7 @@ const simulated: Readonly<Record<string, readonly FaultKind[] | string>> = {
   'maintenance.md: Add or remove a broker': ['add-broker', 'remove-broker'],
   'rebalancing.md: Remove a broker': ['remove-broker', 'abandon-broker'],
   'recovery.md: Replace a broker': ['replace-broker', 'copy-broker', 'restore-broker'],
+  'recovery.md: Snapshots of a virtual machine': ['restore-broker'],
   'recovery.md: Recover from a lost majority': 'procedures/recovery.test.ts',
   'recovery.md: What a recovery keeps': 'coordinators/restore.test.ts',
   'restore.md: Restore the cluster': 'backup/restored-run.ts, and the damage `disaster` for a cluster that lives on',

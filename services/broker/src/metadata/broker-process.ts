@@ -8,16 +8,16 @@ const formerRangesMax = 16;
  * The broker epochs of one process. A process that has lost its session still has every record that it had as a member
  * of an ISR. But another process may have registered with the same broker id in the meantime, and the memberships of
  * that process rely on another disk, even if it is a copy with the same directory id (row 122).
+ *
+ * A process has no id, because a virtual machine that is resumed from a snapshot would have the same one, and would
+ * even draw the same random numbers. Only the coordinators tell the two apart, by the sessions and zxids they assign.
  */
 export class BrokerProcess {
-  readonly id: string;
   /** No other process has registered within a range. */
   #current: EpochRange | undefined;
   #former: readonly EpochRange[] = [];
-
-  constructor(id: string) {
-    this.id = id;
-  }
+  /** The sessions that may have written a claim since the last registration that is known to have succeeded. */
+  readonly #claimSessions = new Set<string>();
 
   get hasRegistered(): boolean {
     return this.#current !== undefined || this.#former.length > 0;
@@ -31,7 +31,18 @@ export class BrokerProcess {
     };
   }
 
+  /** Called before a claim is sent, because its response may be lost. */
+  claimsThrough(sessionId: string): void {
+    this.#claimSessions.add(sessionId);
+  }
+
+  /** Whether this process has made the latest claim of its broker id, which that session wrote at `zxid`. */
+  hasClaimed(zxid: number, sessionId: string | undefined): boolean {
+    return zxid === this.#current?.[1] || (sessionId !== undefined && this.#claimSessions.has(sessionId));
+  }
+
   registered(brokerEpoch: number): void {
+    this.#claimSessions.clear();
     this.#current = [this.#current?.[0] ?? brokerEpoch, brokerEpoch];
   }
 

@@ -180,4 +180,53 @@ describe('two processes with one broker id (row 122)', () => {
     await expect(cluster.start(1, {}, original)).rejects.toThrow(/in use by .* with a copy of this data directory/);
     expect(cluster.epoch(1)).toBe(copy);
   });
+
+  /** Two processes with the same memory. The clone gets it from the same history in a second cluster. */
+  async function cloned() {
+    const [cluster, rehearsal] = [await ClusterModel.create([]), await ClusterModel.create([])];
+    const [original, clone] = [newProcess(), newProcess()];
+    const first = await cluster.start(1, {}, original);
+    expect(await rehearsal.start(1, {}, clone)).toBe(first);
+    return { cluster, original, clone, first };
+  }
+
+  it('do not inherit from each other if one is resumed from a snapshot of the memory of the other', async () => {
+    const { cluster, original, clone, first } = await cloned();
+    cluster.kill(1);
+    await cluster.start(1, {}, original);
+    cluster.kill(1);
+    const epoch = await cluster.start(1, {}, clone);
+    expect(claimOf(cluster)).toEqual([
+      [epoch, epoch],
+      [first, first],
+    ]);
+  });
+
+  it('do not take the registration from each other if they have the same memory', async () => {
+    const { cluster, original, clone } = await cloned();
+    const epoch = await cluster.start(1, {}, original);
+    await expect(cluster.start(1, {}, clone)).rejects.toMatchObject({ code: 'broker-id-taken' });
+    expect(cluster.epoch(1)).toBe(epoch);
+  });
+
+  it('keep their epochs and replace their own registration, whichever requests and responses are lost', () =>
+    fc.assert(
+      fc.asyncProperty(fc.array(fc.tuple(fc.boolean(), fc.boolean()), { maxLength: 6 }), async (attempts) => {
+        const cluster = await ClusterModel.create([]);
+        const registrant = newProcess();
+        const first = await cluster.start(1, {}, registrant);
+        for (const [arrives, expires] of attempts) {
+          const session = cluster.coordinator.openSession();
+          const write = session.write.bind(session);
+          session.write = async (operations) => {
+            if (arrives) await write(operations);
+            throw new Error('no response');
+          };
+          await expect(registerBroker(session, identityOf(1), registrant)).rejects.toThrow('no response');
+          if (expires) cluster.coordinator.expire(session);
+        }
+        const epoch = await cluster.start(1, {}, registrant);
+        expect(claimOf(cluster)).toEqual([[first, epoch]]);
+      }),
+    ));
 });

@@ -8,9 +8,9 @@ import type { Member } from './partition-state.ts';
 import {
   type BrokerRegistration,
   decodeBroker,
+  decodeClaimSession,
   decodeClusterId,
   decodeDirectory,
-  decodeProcessId,
   encodeBroker,
   encodeClusterId,
   encodeDirectory,
@@ -176,8 +176,8 @@ export interface Claim {
  * A claim writes `/brokers/directories/N` if the directory is new. The mzxid of that znode is therefore the first epoch
  * of this directory, and earlier ISR memberships relied on a disk that no longer exists (R7).
  *
- * Every claim writes `/brokers/locations/N`, which therefore names the last process with this broker id. That write
- * fails if another process has made a claim since this call, so `process` learns of every other process.
+ * Every claim writes `/brokers/locations/N`, which therefore names the last session that claimed this broker id. That
+ * write fails if another process has made a claim since this call, so `process` learns of every other process.
  */
 export async function prepareClaim(
   session: CoordinatorSession,
@@ -186,10 +186,12 @@ export async function prepareClaim(
 ): Promise<Claim> {
   const path = paths.brokerLocation(identity.brokerId);
   const [last, directory] = await Promise.all([session.getData(path), directoryWrite(session, identity)]);
-  const data = encodeLocation(identity, process.id);
+  const data = encodeLocation(identity, session.id);
+  process.claimsThrough(session.id);
   if (last === undefined) return { writes: [directory, { kind: 'create', path, data }], ownZxid: undefined };
   const { mzxid, version } = last.stat;
-  const isOwn = readable(() => decodeProcessId(path, last.data)) === process.id;
+  const lastSession = readable(() => decodeClaimSession(path, last.data));
+  const isOwn = process.hasClaimed(mzxid, lastSession);
   if (!isOwn) process.otherRegistered(mzxid);
   return { writes: [directory, { kind: 'set-data', path, data, version }], ownZxid: isOwn ? mzxid : undefined };
 }

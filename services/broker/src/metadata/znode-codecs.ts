@@ -164,13 +164,13 @@ function decodeRefusals(fields: ZnodeFields): TruncationRefusals {
   return new Map(fields.names().map((key) => [key, fields.integer(key)]));
 }
 
-export function encodeLocation(location: BrokerLocation, processId?: string): Uint8Array {
-  return encodeJson({ version: 1, ...locationFields(location), process_id: processId });
+export function encodeLocation(location: BrokerLocation, sessionId?: string): Uint8Array {
+  return encodeJson({ version: 1, ...locationFields(location), session: sessionId });
 }
 
-/** The process that has written a location. Releases before 0.9.0 name none. */
-export function decodeProcessId(path: string, data: Uint8Array): string | undefined {
-  return ZnodeFields.parse(path, data).optionalText('process_id');
+/** The session that has written a location. Releases before 0.9.0 name none. */
+export function decodeClaimSession(path: string, data: Uint8Array): string | undefined {
+  return ZnodeFields.parse(path, data).optionalText('session');
 }
 
 export function decodeLocation(path: string, data: Uint8Array): BrokerLocation {

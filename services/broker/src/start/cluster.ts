@@ -6,7 +6,7 @@ import {
   type SessionOptions,
 } from '@naru/coordinator-client';
 import { connectToPeer, createRpc, RpcError } from '@naru/rpc';
-import { formatAddress, hostIdOf, isDiskError, type Runtime, randomUuid } from '@naru/runtime';
+import { formatAddress, hostIdOf, isDiskError, type Runtime } from '@naru/runtime';
 import { storedClusterId } from '../log/files/log-manifest.ts';
 import { StorageError } from '../log/log-errors.ts';
 import type { LogManager } from '../log/log-manager.ts';
@@ -120,7 +120,7 @@ export function prepareMembership(context: BrokerContext, identity: ClusterIdent
     damaged: logs.damaged,
     ignoresCase: logs.ignoresCase,
   };
-  const process = new BrokerProcess(randomUuid(random));
+  const process = new BrokerProcess();
   const link = new CoordinatorLink(context, { sessions, clusterId, identity: registered, process, logs, publisher });
   const membership = new ClusterMembership({
     openSession: async (signal) => {

@@ -28,11 +28,9 @@ export function identityOf(brokerId: number, extra: Partial<BrokerIdentity> = {}
   };
 }
 
-let processesCount = 0;
-
 /** A process that has just started, and reaches no other one. */
 export function newProcess(): Registrant {
-  return { process: new BrokerProcess(`process-${++processesCount}`), respondsElsewhere: async () => false };
+  return { process: new BrokerProcess(), respondsElsewhere: async () => false };
 }
 
 /** The znodes of a cluster, created with the operations of the production code. `image` is a broker's view of them. */
