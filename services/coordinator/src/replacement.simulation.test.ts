@@ -25,8 +25,8 @@ class Stage {
     this.old = quorum.coordinator(id) as Coordinator;
   }
 
-  static async start(nodes = 3, role: 'follower' | 'leader' = 'follower'): Promise<Stage> {
-    const quorum = await SimulatedQuorum.start({ seed: 1, nodes, config: { 'recovery.wait.max.ms': 5_000 } });
+  static async start(nodes = 3, role: 'follower' | 'leader' = 'follower', waitMs = 5_000): Promise<Stage> {
+    const quorum = await SimulatedQuorum.start({ seed: 1, nodes, config: { 'recovery.wait.max.ms': waitMs } });
     const client = quorum.addClient('client');
     const id = quorum.ids.find((each) => (each === quorum.leader) === (role === 'leader')) as number;
     const stage = new Stage(quorum, client, await quorum.open(client), id);
@@ -140,6 +140,52 @@ describe('row 70: some peers still reach the old process of a replaced coordinat
     await stage.expectNoElection(others);
     await quorum.sim.complete(forceElection(stage.client.runtime, `c${others[0]}:2181`));
     await quorum.sim.runUntil(() => stage.old.status().leaderId !== 0 && !stage.old.status().isUnconfirmed, 2_000);
+  });
+});
+
+describe('row 70: a partition leaves one node with a second process that was never confirmed', () => {
+  /** The leader, the old process and the client are on the other side, and create `/late`. */
+  async function split(disk: Disk, waitMs?: number) {
+    const stage = await Stage.start(3, 'follower', waitMs);
+    const { quorum, id } = stage;
+    const [leader, lone] = [quorum.leader, stage.others[0] as number];
+    await stage.startSecond(disk);
+    for (const host of [`c${leader}`, `c${id}`, 'client']) {
+      for (const other of [`c${lone}`, 'new']) quorum.sim.network.cut(host, other);
+    }
+    stage.point('new', [lone]);
+    await stage.create('/late');
+    await quorum.sim.runFor(15_000);
+    const leadersCount = quorum.coordinators.filter((each) => each.status().role === 'leader').length;
+    const haveLate = () => quorum.coordinators.map((each) => each.tree().get('/late') !== undefined);
+    return { stage, quorum, lone, leadersCount, haveLate };
+  }
+
+  // That node sees the same as after a crash of the leader and a restart of the third node, where it must not wait.
+  test.each(['an empty disk', 'a copied disk'] as const)(
+    'with %s, both sides lead, and the manual keeps the changes of the side with the clients',
+    async (disk) => {
+      const { stage, quorum, lone, leadersCount, haveLate } = await split(disk);
+      expect(leadersCount).toBe(2);
+      for (const id of [stage.id, lone]) quorum.crash(id);
+      quorum.host(lone).disk.restore(new Map());
+      stage.point('old', []);
+      quorum.sim.network.healAll();
+      await quorum.restart(lone);
+      await quorum.untilConfirmed();
+      await quorum.expectEqualStates();
+      expect(haveLate()).toEqual([true, true]);
+    },
+  );
+
+  test('with recovery.wait.max.ms=-1, only one side leads', async () => {
+    const { stage, quorum, leadersCount, haveLate } = await split('a copied disk', -1);
+    expect(leadersCount).toBe(1);
+    stage.oldHost.crash();
+    quorum.sim.network.healAll();
+    await quorum.untilConfirmed();
+    await quorum.expectEqualStates();
+    expect(haveLate()).toEqual([true, true, true]);
   });
 });
 
