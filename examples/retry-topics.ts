@@ -29,9 +29,14 @@ process.once('SIGINT', () => consumer.close()).once('SIGTERM', () => consumer.cl
 // A revocation cancels the timer of a paused partition, so the partition must not return paused.
 consumer.subscribe(topics, { onPartitionsAssigned: (partitions) => consumer.resume(partitions) });
 
-await consumer.run({ concurrency: 8 }, async (record, { signal }) => {
-  const stage = topics.indexOf(record.topic);
-  const delayMs = stages[stage]?.delayMs ?? 0;
+// run does not call this function during a shutdown, when a failure says nothing about its record.
+function forward({ topic, key, value, headers }: ConsumerRecord, error: unknown): Promise<unknown> {
+  const next = topics[topics.indexOf(topic) + 1] ?? deadLetters;
+  return producer.send({ topic: next, key, value, headers: [...headers, ['error', String(error)]] });
+}
+
+await consumer.run({ concurrency: 8, deadLetter: forward }, (record, { signal }) => {
+  const delayMs = stages[topics.indexOf(record.topic)]?.delayMs ?? 0;
   const waitMs = record.timestamp + delayMs - Date.now();
   if (delayMs > 0 && waitMs > 0) {
     consumer.pause([record]);
@@ -41,11 +46,5 @@ await consumer.run({ concurrency: 8 }, async (record, { signal }) => {
       .catch(() => {}); // the partition was revoked, or the consumer was closed
     return;
   }
-  try {
-    handle(record);
-  } catch (error) {
-    const { key, value } = record;
-    const headers = [...record.headers, ['error', String(error)] as const];
-    await producer.send({ topic: topics[stage + 1] ?? deadLetters, key, value, headers });
-  }
+  handle(record);
 });

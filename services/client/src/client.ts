@@ -159,9 +159,10 @@ export class Client {
     const strategy = this.#review.availableAssignors(parsed['partition.assignment.strategy'], assignors);
     const config = { ...parsed, 'partition.assignment.strategy': strategy };
     const cluster = this.#cluster(config);
+    let letters: Producer | undefined;
     const deadLetterTo = (topic: string): DeadLetterWriter<K, V> => {
-      this.#deadLetters ??= this.producer(deadLetterSettings);
-      return deadLetterWriter(this.#deadLetters, topic, (record) => deserializers.bytesOf(record));
+      letters ??= this.#letterProducer(settings, cluster);
+      return deadLetterWriter(letters, topic, (record) => deserializers.bytesOf(record));
     };
     const deserializers = this.#deserializers({ key, value }, config, onDeserializationError ?? 'fail');
     const consumer = new Consumer<K, V>(cluster, config, { deserializers, assignors, deadLetterTo });
@@ -229,7 +230,8 @@ export class Client {
 
   /**
    * Closes the workers of this client, then its consumers, and then its producers and admins, because running handlers
-   * may need the later ones. Producers send their buffered records. `timeoutMs` limits the whole call.
+   * may need the later ones. No further record starts, and producers send their buffered records. `timeoutMs` limits
+   * the whole call.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkOptions('close', options);
@@ -238,6 +240,7 @@ export class Client {
     const consumers = [...this.#open].filter((part) => part instanceof Consumer);
     const producers = [...this.#open].filter((part) => part instanceof Producer);
     const steps: ((left: CloseOptions) => Promise<unknown>[])[] = [];
+    for (const consumer of consumers) consumer.awaitClose(() => workers.some((worker) => worker.isInHandler));
     if (workers.length > 0) steps.push((left) => workers.map((worker) => worker.close(left)));
     if (consumers.length > 0) {
       steps.push((left) => {
@@ -264,6 +267,18 @@ export class Client {
   /** Same as `close()`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /** The letters of a consumer go to the client's brokers, or else to its own. */
+  #letterProducer(settings: ConsumerConfigInput, consumer: Cluster): Producer {
+    if (parseCommonConfig(this.#settings)['bootstrap.servers']?.length) {
+      this.#deadLetters ??= this.producer(deadLetterSettings);
+      return this.#deadLetters;
+    }
+    const own = this.producer(merged(settings, deadLetterSettings));
+    // A letter that is still unsent belongs to a record that is not committed.
+    consumer.closing.addEventListener('abort', () => void own.close({ timeoutMs: 0 }).catch(() => {}));
+    return own;
   }
 
   #deserializers<K, V>(

@@ -1,5 +1,6 @@
 // Row 119: closing has one order and one deadline.
 import { expect, test } from 'vitest';
+import type { Consumer } from './consumer/consumer.ts';
 import { TimeoutError } from './errors.ts';
 import { ScriptedReading } from './testing/scripted-reading.ts';
 
@@ -51,6 +52,24 @@ test.each(['close', 'abort'])('a handler that fails after %s creates no dead let
     expect(scene.committed).toBe(3);
   }),
 );
+
+test('a deserializer that fails during the close skips no record', () =>
+  play(async (scene) => {
+    const deserialize = async (bytes: Buffer) => {
+      await scene.sleep(100);
+      if (consumer.isClosing) throw new Error('the registry is closed');
+      return bytes;
+    };
+    const consumer: Consumer = scene.consumer({ value: { deserialize }, onDeserializationError: 'skip' });
+    const started = Promise.withResolvers<void>();
+    const closed = started.promise.then(() => scene.client.close());
+    await consumer.run({}, () => {
+      started.resolve();
+      return scene.sleep(1_000);
+    });
+    await closed;
+    expect([scene.committed, consumer.counters.skippedRecords]).toEqual([1, 0]);
+  }));
 
 test('a handler that outlasts the limit is aborted and not committed, and the other steps still happen', () =>
   play(async (scene) => {

@@ -67,13 +67,24 @@ export function lineOf(level: string, fields: object, message: string): string {
   const where = Object.entries(rest)
     .filter(([, value]) => value !== undefined && value !== '')
     .map(([name, value]) => `${name}=${Array.isArray(value) ? value.join(',') : value}`);
-  // A message about a record could contain its data, so only the name of the error is printed.
-  const reason = err === undefined ? '' : `: ${'offset' in rest ? nameOf(err) : reasonOf(err)}`;
+  // A message about a record could contain its data, so only the name of the error is printed. If the SDK has
+  // given the record up, the first calls of the stack follow.
+  const ofRecord = (): string => nameOf(err) + (level === 'ERROR' ? callsOf(err) : '');
+  const reason = err === undefined ? '' : `: ${'offset' in rest ? ofRecord() : reasonOf(err)}`;
   return `naru ${level} ${message}${reason}${where.length === 0 ? '' : ` (${where.join(' ')})`}`;
 }
 
 function nameOf(error: unknown): string {
   return error instanceof Error ? error.name : typeof error;
+}
+
+const callsMax = 3;
+
+function callsOf(error: unknown): string {
+  if (!(error instanceof Error) || typeof error.stack !== 'string') return '';
+  // The stack begins with the message, which may have several lines.
+  const calls = error.stack.replace(error.message, '').match(/(?<=^ {3}) at .+/gm) ?? [];
+  return calls.slice(0, callsMax).join(',');
 }
 
 function reasonOf(error: unknown): string {

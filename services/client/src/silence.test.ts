@@ -148,6 +148,13 @@ describe('lines on standard error', () => {
     expect(line).toBe('naru WARN skipped a record: RecordDeserializationError (topic=t offset=5)');
   });
 
+  test('have the first calls of the error for which a record is given up', () => {
+    const charge = () => new Error('card\n    at 4711');
+    const line = lineOf('ERROR', { err: charge(), offset: '5' }, 'job failed');
+    expect(line).toMatch(/^naru ERROR job failed: Error at charge \(.*silence.test.ts.*, at .* \(offset=5\)$/);
+    expect(line).not.toContain('at 4711');
+  });
+
   test('are the default, can be disabled, and are passed to the console', () => {
     expect(loggerOf(undefined, true)).toBe(standardErrorLogger);
     expect(loggerOf(undefined, false)).toBe(silentLogger);

@@ -1,6 +1,7 @@
 // Workers whose applications change their jobs, block the event loop, or close at a bad moment.
 import assert from 'node:assert/strict';
 import { PostponeError, UnrecoverableError } from '@naru/client';
+import { EMPTY } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { eventually, numbers } from '../../conformance/on-kafka/stage.ts';
 import { accepted, createQueue, lettersOf, startWorker } from '../../conformance/on-kafka/worker.ts';
@@ -61,6 +62,54 @@ describe.each(sdkProtocols)('protocol %s', (protocol) => {
     await producer.close();
     await settles('sends released', 'queries released', 'fails rejected');
   });
+
+  scenario('from the close of a client, only its running jobs receive records', async (stage, { client }) => {
+    await createQueue(stage, 'q', ['job']);
+    await createQueue(stage, 'in', numbers(50));
+    const own = on(client, stage, { protocol }).client;
+    const reading = { autoOffsetReset: 'earliest', maxPollRecords: 1 };
+    const [consumer, ofJob] = [own.consumer({ ...reading, groupId: 'readers' }), own.consumer(reading)];
+    const seen = { started: 0, byJob: 0, letters: 0 };
+    let closed: Promise<void> | undefined;
+    const { worker } = startWorker({ ...stage, client: own }, 'q', {}, async () => {
+      while (closed === undefined) await stage.pause(1_000);
+      ofJob.assign([{ topic: 'in', partition: 0 }]);
+      for await (const _ of ofJob) if (++seen.byJob === 50) break;
+    });
+    await eventually(stage, () => assert.equal(worker.health().runningJobs, 1));
+    consumer.subscribe(['in']);
+    await consumer.run({ deadLetter: async () => seen.letters++ }, async () => {
+      if (++seen.started === 3) closed = Promise.resolve().then(() => own.close());
+      await stage.pause(10);
+      if (closed !== undefined) throw new Error('the pool has ended');
+    });
+    await closed;
+    expect([seen, worker.counters.accepted]).toEqual([{ started: 3, byJob: 50, letters: 0 }, 1]);
+    expect(await stage.client.admin().listGroupOffsets('readers')).toMatchObject([{ offset: 2n }]);
+  });
+
+  scenario('a job that returns an Observable counts, and is reported', async (stage) => {
+    await createQueue(stage, 'q', ['a']);
+    const worker = stage.client.worker({ groupId: 'q', topics: ['q'] }, async () => EMPTY);
+    await eventually(stage, () => assert.equal(worker.counters.accepted, 1));
+    expect(worker.health().reason).toContain('returned an Observable');
+  });
+
+  if (protocol === 'naru')
+    scenario('a failure during a shutdown uses no delivery once a worker has completed a job', async (stage) => {
+      await createQueue(stage, 'q', ['good', 'unlucky']);
+      const stop = new AbortController();
+      const { worker } = startWorker(stage, 'q', { ...once, signal: stop.signal }, async ({ value }) => {
+        if (value === 'good') return;
+        await stage.pause(100);
+        stop.abort();
+        throw new Error('the pool has ended');
+      });
+      await worker.done;
+      const attempts: number[] = [];
+      stage.client.worker({ groupId: 'q', topics: ['q'] }, (_, { attempt }) => attempts.push(attempt));
+      await eventually(stage, () => assert.deepEqual(attempts, [1]));
+    });
 
   scenario('a job that fails during every shutdown dies at the delivery limit', async (stage) => {
     await createQueue(stage, 'q', ['bad']);

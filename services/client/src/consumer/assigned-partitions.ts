@@ -117,6 +117,10 @@ export class AssignedPartitions<K, V> {
     for (const state of this.#states.values()) this.#mark(state);
   }
 
+  markStarts(): void {
+    for (const state of this.#states.values()) if (state.progress.processed === undefined) this.#mark(state);
+  }
+
   #mark(state: PartitionState<K, V>): void {
     if (!state.hasPosition) return;
     state.progress.advance({ offset: BigInt(state.position), leaderEpoch: state.positionEpoch });

@@ -24,7 +24,7 @@ export function groupHostOf<K, V>(
     },
     processed: (asked) => {
       delivery.markProcessed();
-      return partitions.processed(asked);
+      return delivery.polling.hasPolled ? partitions.processed(asked) : [];
     },
     skipped: (includeNew) => (delivery.runs.isTransactional ? [] : partitions.skipped(includeNew)),
     onCommitted: (offsets) => partitions.onCommitted(offsets),

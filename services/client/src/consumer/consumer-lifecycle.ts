@@ -26,6 +26,8 @@ export class ConsumerLifecycle {
   readonly #cluster: Cluster;
   readonly #config: ConsumerConfig;
   readonly #steps: ClosingSteps;
+  /** Set while the client waits for its workers, before it closes this consumer. True if the caller is a running job. */
+  isInLastJob: (() => boolean) | undefined;
   #isClosed = false;
   /**
    * True once the consumer has left its group. Until then, `close` may call the rebalance listener, which may commit.
@@ -43,6 +45,14 @@ export class ConsumerLifecycle {
   /** True from the call of `close` onwards. */
   get isClosed(): boolean {
     return this.#isClosed;
+  }
+
+  /**
+   * True from the call of `close`, or of the client's `close`. No record starts then, and no failure is blamed on a
+   * record. A job that reads the consumer itself is exempt, because it could not finish otherwise.
+   */
+  get isClosing(): boolean {
+    return this.#isClosed || this.isInLastJob?.() === false;
   }
 
   checkOpen(): void {

@@ -61,7 +61,7 @@ export class ConsumerPositions<K, V> {
     this.#lifecycle.checkOpen();
     checkPartitions(call, partitions);
     for (const partition of partitions.length === 0 ? this.#partitions.list() : partitions) {
-      this.#beforeMove(partition).resetTo(parseResetPolicy(policy));
+      this.#beforeMove(partition).resetTo(parseResetPolicy(policy), false);
     }
     this.#fetcher.wake();
   }

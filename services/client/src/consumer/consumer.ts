@@ -94,6 +94,7 @@ export class Consumer<K = Buffer, V = Buffer> {
       },
       stopFetching: () => fetcher.close(),
     });
+    parts.deserializers.isClosing = () => this.isClosing;
     const shared = { cluster, config, lifecycle: this.#lifecycle, partitions: this.#partitions, fetcher, group };
     this.#delivery = new RecordDelivery({ ...shared, ...parts });
     this.#positions = new ConsumerPositions({ ...shared, delivery: this.#delivery });
@@ -350,17 +351,14 @@ export class Consumer<K = Buffer, V = Buffer> {
 
   /** Returns the state of the consumer and its group membership, for health checks. */
   health(): ConsumerHealth {
-    if (this.#group !== undefined) return this.#group.health();
-    const assignedPartitions = this.#partitions.size;
-    const notAMember = { memberId: '', generation: -1, coordinator: -1, sinceHeartbeatMs: undefined, error: undefined };
-    const { reason } = this.#cluster.problems;
-    return {
+    const health = this.#group?.health() ?? {
       status: this.#lifecycle.isClosed ? 'closed' : 'idle',
-      assignedPartitions,
+      assignedPartitions: this.#partitions.size,
       sincePollMs: 0,
-      reason,
-      ...notAMember,
+      reason: this.#cluster.problems.reason,
+      ...{ memberId: '', generation: -1, coordinator: -1, sinceHeartbeatMs: undefined, error: undefined },
     };
+    return { ...health, reason: health.reason ?? this.#delivery.results.reason };
   }
 
   /** Returns the first available offset of each partition, in the order of the request. */
@@ -413,6 +411,19 @@ export class Consumer<K = Buffer, V = Buffer> {
   async close(options: ConsumerCloseOptions = {}): Promise<void> {
     checkOptions('close', options);
     return this.#lifecycle.close(options.timeoutMs);
+  }
+
+  /**
+   * True from the call of `close`, also that of the client. A handler that catches errors should then rethrow them,
+   * because the application may have closed what the handler needs.
+   */
+  get isClosing(): boolean {
+    return this.#lifecycle.isClosing;
+  }
+
+  /** @internal Starts no further record, except for a running job of the closing client. */
+  awaitClose(isInJob: () => boolean): void {
+    this.#lifecycle.isInLastJob ??= isInJob;
   }
 
   /** @internal Resolves when the body of a loop has finished its current records. */

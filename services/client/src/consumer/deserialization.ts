@@ -60,6 +60,8 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
   readonly #logger: ClientLogger;
   readonly #name: { readonly clientId: string; readonly groupId: string };
   readonly counters: DeserializationCounters = { skippedRecords: 0, rawRecords: 0 };
+  /** Set by a consumer. The application may have closed what a deserializer needs, which must not skip a record. */
+  isClosing = (): boolean => false;
   #keepsBytes = false;
 
   constructor(
@@ -156,6 +158,7 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
   #failed(raw: ConsumerRecord, part: 'key' | 'value', cause: unknown, key?: unknown): Applied<K, V> {
     const unchanged = undecodable<K, V>(raw, part, cause);
     const { error } = unchanged;
+    if (this.isClosing()) throw error;
     if (key !== undefined) keysOfRawRecords.set(error, key);
     const result = typeof this.#onError === 'function' ? this.#onError(error) : this.#onError;
     if (!isThenable(result)) return this.#follow(result, error, unchanged);

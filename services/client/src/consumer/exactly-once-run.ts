@@ -214,7 +214,7 @@ export class ExactlyOnceRun<K, V> {
    * remaining records move to the next transaction.
    */
   #prepare({ records, shares }: Input<K, V>): (transaction: Transaction<unknown, unknown>) => Promise<void> {
-    const { cluster, gate, isClosed } = this.#parts;
+    const { cluster, gate, results, isClosed } = this.#parts;
     const { concurrency, orderBy, signal: ownSignal } = this.#options;
     const stop = new AbortController();
     const signal = ownSignal === undefined ? stop.signal : AbortSignal.any([stop.signal, ownSignal]);
@@ -243,7 +243,7 @@ export class ExactlyOnceRun<K, V> {
         share.lastStarted = Math.max(share.lastStarted, Number(record.offset));
         return handler(record, { ...context, attempt, transaction });
       },
-      { poll, gate, wakePoll: () => wake(), isClosed },
+      { poll, gate, results, wakePoll: () => wake(), isClosed },
     );
     runner.add(records);
     this.#host.runner = runner;

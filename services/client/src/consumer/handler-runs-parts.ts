@@ -1,5 +1,6 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ConsumerConfig } from '../config.ts';
+import type { ObservableResults } from '../rules/observable-results.ts';
 import type { ConsumerParts } from './consumer-options.ts';
 import type { ConsumerGroup } from './groups/consumer-group.ts';
 import type { LoopParts } from './loops.ts';
@@ -8,5 +9,6 @@ import type { LoopParts } from './loops.ts';
 export interface HandlerRunsParts<K, V> extends LoopParts<K, V>, ConsumerParts<K, V> {
   readonly cluster: Cluster;
   readonly config: ConsumerConfig;
+  readonly results: ObservableResults;
   readonly group: () => ConsumerGroup | undefined;
 }

@@ -76,6 +76,7 @@ export class HandlerRuns<K, V> {
     const runner: RecordRunner<K, V> = new RecordRunner<K, V>(cluster, options, handler, {
       poll,
       gate,
+      results: this.#parts.results,
       wakePoll: () => polling.wake(),
       isClosed,
       deadLetter: typeof deadLetter === 'string' ? deadLetterTo(deadLetter) : deadLetter,

@@ -1,5 +1,6 @@
 // Row 117: what a loop commits when it is left, restarted or given careless code.
 import { errorCodes } from '@naru/kafka-protocol';
+import { of } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import type { ConsumerRecord } from '../consumer-record.ts';
 import { ConfigError } from '../errors.ts';
@@ -120,10 +121,58 @@ test('a commit takes its offsets at the call, and an error of its callback after
     expect([scene.committed, scene.warnings]).toEqual([3, ['the callback of commitAsync failed']]);
   }));
 
+describe.each<[string, (consumer: Consumer) => Promise<unknown>]>([
+  ['records', (consumer) => consumer.records().next()],
+  ['batches', (consumer) => consumer.batches().next()],
+  ['poll', (consumer) => consumer.poll(60_000)],
+  ['run', (consumer) => consumer.run({}, () => expect.unreachable())],
+])('the start position of %s is committed', (_, read) => {
+  test.each(['at the interval', 'in close'])('%s without traffic', (when) =>
+    play(async (scene) => {
+      const consumer = scene.consumer({ autoOffsetReset: 'latest' });
+      read(consumer).catch(() => {});
+      await scene.sleep(when === 'in close' ? 2_000 : 7_000);
+      if (when === 'in close') await consumer.close();
+      expect(scene.committed).toBe(20);
+    }),
+  );
+
+  test('if the first record fails', () =>
+    play(async (scene) => {
+      const consumer = scene.consumer({ autoOffsetReset: 'latest' });
+      void scene.sleep(2_000).then(() => scene.client.producer().send({ topic: 't', value: 'first' }));
+      await read(consumer).catch(() => {});
+      await consumer.close();
+      expect(scene.committed).toBe(20);
+    }));
+});
+
+test('a handler that returns an Observable counts, and is reported', () =>
+  play(async (scene) => {
+    const consumer = scene.consumer();
+    void scene.sleep(2_000).then(() => consumer.close());
+    await consumer.run({}, (record) => of(record));
+    await consumer.close();
+    expect([scene.committed, scene.warnings]).toEqual([20, [expect.stringContaining('lastValueFrom')]]);
+    expect(consumer.health().reason).toBe(scene.warnings[0]);
+  }));
+
+test('dead letters go to the brokers of the consumer if the client has none', () =>
+  play(async ({ cluster }) => {
+    const client = cluster.client({ bootstrapServers: undefined });
+    const consumer = client.consumer({ bootstrapServers: 'b1:9092', autoOffsetReset: 'earliest' });
+    consumer.assign([place]);
+    await consumer.run({ deadLetter: 'out' }, ({ offset }) =>
+      offset === 0n ? expect.unreachable() : void client.close(),
+    );
+    expect(cluster.log('out', 0).records).toMatchObject([{ value: '{"n":0}' }]);
+  }));
+
 test('a position that was only looked up is not committed', () =>
   play(async (scene) => {
     const consumer = scene.client.consumer({ groupId: 'g' });
     consumer.assign([place]);
+    expect(await consumer.position(place)).toBe(20n);
     consumer.seekToEnd();
     expect(await consumer.position(place)).toBe(20n);
     expect(() => consumer.batches({ maxRecords: 0 })).toThrow(ConfigError);

@@ -54,6 +54,8 @@ export class PartitionState<K, V> {
   fetchEpoch = -1;
   /** When set, the position must be looked up first. */
   reset: ResetPolicy | undefined;
+  /** Whether `reset` comes from `auto.offset.reset`, and depends on the time of the lookup. */
+  #isStarting = false;
   /** The group's committed offset was requested. Nothing is fetched before it arrives. */
   isAwaitingCommitted = false;
   /** The start offset if the group has no committed offset. If undefined, `auto.offset.reset` applies. */
@@ -231,12 +233,19 @@ export class PartitionState<K, V> {
   }
 
   /** Continues from the position that the policy determines, once it was looked up. */
-  resetTo(policy: ResetPolicy): void {
+  resetTo(policy: ResetPolicy, isStarting = true): void {
+    this.#isStarting = isStarting && policy.kind !== 'earliest';
     this.#forget();
     this.isAwaitingCommitted = false;
     this.reset = policy;
     this.readEpoch = -1;
     this.source = 'application';
+  }
+
+  /** A start position is committed even without records, because the next reader would look up a later one. */
+  onLookedUp(offset: number): void {
+    this.seek(offset);
+    if (this.#isStarting) this.progress.advance({ offset: BigInt(offset), leaderEpoch: -1 });
   }
 
   /** Discards the processed, committed and end offsets of a topic that no longer exists. */

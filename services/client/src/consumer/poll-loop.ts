@@ -41,6 +41,8 @@ export interface PollRequest extends TakeLimits {
 
 /** Waits for records, for the consumer's group and for wakeups. Only one poll can run at a time. */
 export class PollLoop<K, V> {
+  /** A consumer that only looks positions up commits none. */
+  hasPolled = false;
   readonly #parts: PollLoopParts<K, V>;
   readonly #share: EventLoopShare;
   #isPolling = false;
@@ -127,6 +129,7 @@ export class PollLoop<K, V> {
       throw new IllegalStateError('no partition is assigned and nothing is subscribed to');
     }
     this.#isPolling = true;
+    this.hasPolled = true;
     partitions.markProcessed();
     group?.enterPoll();
     return group;

@@ -3,6 +3,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { OffsetToCommit } from '../committed-offset.ts';
 import type { ConsumerConfig } from '../config.ts';
 import type { ConsumerRecord, PolledBatch } from '../consumer-record.ts';
+import { ObservableResults } from '../rules/observable-results.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
 import { BufferedRecords } from './buffered-records.ts';
 import { checkedMaxRecords, checkPollTimeout } from './checked-arguments.ts';
@@ -33,6 +34,7 @@ export class RecordDelivery<K, V> {
   readonly polling: PollLoop<K, V>;
   readonly runs: HandlerRuns<K, V>;
   readonly progress = new LoopProgress();
+  readonly results: ObservableResults;
   readonly #parts: DeliveryParts<K, V> & LoopParts<K, V>;
 
   constructor(parts: DeliveryParts<K, V>) {
@@ -40,7 +42,7 @@ export class RecordDelivery<K, V> {
     const isClosed = (): boolean => lifecycle.isClosed;
     const gate = new DeliveryGate<K, V>({
       isLeaving: (partition) => group()?.isLeaving(partition) ?? false,
-      isClosed,
+      isClosing: () => lifecycle.isClosing,
       checkSession: () => group()?.checkSession(),
     });
     const onDecoded = (): void => this.polling.wakeSoon();
@@ -52,7 +54,8 @@ export class RecordDelivery<K, V> {
     const { polling, progress } = this;
     const held = new HeldRecords<K, V>(config, () => !polling.isPolling && !isClosed());
     this.#parts = { ...parts, polling, gate, held, progress, isClosed, max: config['max.poll.records'] };
-    this.runs = new HandlerRuns(this.#parts);
+    this.results = new ObservableResults(cluster.logger, () => cluster.nowMs());
+    this.runs = new HandlerRuns({ ...this.#parts, results: this.results });
   }
 
   async poll(timeoutMs: number, { signal, decodeLimits }: DecodingPollOptions): Promise<ConsumerRecord<K, V>[]> {
@@ -81,5 +84,6 @@ export class RecordDelivery<K, V> {
   markProcessed(): void {
     const { held, partitions } = this.#parts;
     if (held.loop?.isByRecord || this.runs.isActive) partitions.markAllProcessed();
+    else if (held.loop !== undefined) partitions.markStarts();
   }
 }

@@ -7,6 +7,7 @@ import { KafkaError } from '../errors.ts';
 import type { Producer } from '../producer/producer.ts';
 import type { Transaction } from '../producer/transactions/transaction.ts';
 import { EventLoopShare } from '../rules/event-loop-share.ts';
+import type { ObservableResults } from '../rules/observable-results.ts';
 import { partitionKey } from '../topic-partition.ts';
 import type { DeliveryGate } from './delivery-gate.ts';
 import { orderingKey } from './deserialization.ts';
@@ -99,6 +100,7 @@ export interface RunnerParts<K, V> {
   /** Passes up to `max` records to `add`. Returns early without records when `isEnough` returns true. */
   readonly poll: (max: number, isEnough: () => boolean, signal: AbortSignal) => Promise<unknown>;
   readonly gate: DeliveryGate<K, V>;
+  readonly results: ObservableResults;
   readonly wakePoll: () => void;
   /** Closing the consumer ends the run normally. */
   readonly isClosed: () => boolean;
@@ -365,7 +367,8 @@ export class RecordRunner<K, V> {
     const { signal } = work.lost;
     for (let attempt = 1 + (this.#failedAttempts.get(record) ?? 0); ; attempt++) {
       try {
-        await this.#inContext(() => callingRecord.run(open, this.#handler, checked(record), { attempt, signal }));
+        const call = (): unknown => callingRecord.run(open, this.#handler, checked(record), { attempt, signal });
+        this.#parts.results.check(await this.#inContext(call), 'the handler of run');
         return true;
       } catch (error) {
         const isLast = attempt >= (this.#options.retry?.attempts ?? 1);
@@ -397,7 +400,7 @@ export class RecordRunner<K, V> {
 
   /** Returns false if the run ends or the partition is revoked first. The record will then be read again. */
   async #writeDeadLetter(record: ConsumerRecord<K, V>, error: unknown, work: PartitionWork): Promise<boolean> {
-    if (this.#stop.signal.aborted || this.#parts.isClosed()) {
+    if (this.#stop.signal.aborted || this.#parts.gate.isClosing) {
       // The application may have closed what the handler needs, so the error says nothing about the record.
       const message = 'handler failed during the shutdown; the record will be read again';
       this.#cluster.logger.warn({ err: error, ...placeOf(record) }, message);
@@ -405,7 +408,8 @@ export class RecordRunner<K, V> {
     }
     const ended = AbortSignal.any([work.stopped.signal, work.lost.signal, this.#stop.signal]);
     try {
-      await this.#inContext(() => this.#parts.deadLetter?.(record, error, ended));
+      const result = await this.#inContext(() => this.#parts.deadLetter?.(record, error, ended));
+      this.#parts.results.check(result, 'the function deadLetter');
       return true;
     } catch (failure) {
       if (ended.aborted && failure === ended.reason) return false;

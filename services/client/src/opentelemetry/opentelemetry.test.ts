@@ -265,6 +265,26 @@ test('each occurrence of a repeating record starts a trace that is linked to its
   expect(called('process t').flatMap(linkedTo)).toEqual(traces.map(() => declared.spanId));
 });
 
+test('traced runs the handler with the baggage of its record', async () => {
+  propagation.setGlobalPropagator({
+    inject: () => {},
+    extract: (extracted, carrier, getter) =>
+      propagation.setBaggage(
+        extracted,
+        propagation.createBaggage({ tenant: { value: `${getter.get(carrier, 'tenant')}` } }),
+      ),
+    fields: () => ['tenant'],
+  });
+  try {
+    const handle = traced(() => propagation.getActiveBaggage()?.getEntry('tenant')?.value, { tracerProvider });
+    expect(await handle({ topic: 't', partition: 0, offset: 0n, headers: [['tenant', Buffer.from('blue')]] })).toBe(
+      'blue',
+    );
+  } finally {
+    propagation.disable();
+  }
+});
+
 test('a record that is scheduled outside of a span has no trace header', async () => {
   const { cluster, producer } = await setUp();
   const seen = vi.fn();

@@ -1,5 +1,14 @@
 import { createClientRuntime } from '@naru/runtime/node';
-import { context, ROOT_CONTEXT, type Span, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
+import {
+  type Context,
+  context,
+  propagation,
+  ROOT_CONTEXT,
+  type Span,
+  SpanKind,
+  SpanStatusCode,
+  trace,
+} from '@opentelemetry/api';
 import type { ConsumerBatch, ConsumerRecord } from '../consumer-record.ts';
 import { errorAttributes, names, operations, placeAttributes } from './attributes.ts';
 import { linksTo } from './consumer-telemetry.ts';
@@ -23,13 +32,15 @@ export function traced<Subject extends Handled, Rest extends readonly unknown[],
   const instruments = createInstruments(options);
   const { clock } = createClientRuntime();
   return async (subject: Subject, ...rest: Rest): Promise<Awaited<Result>> => {
-    const span = beginProcess(instruments, subject);
+    const sent = 'records' in subject ? ROOT_CONTEXT : extract(subject.headers);
+    const span = beginProcess(instruments, subject, sent);
+    // The other values of the active context remain, but the baggage is that of the record.
+    const baggage = propagation.getBaggage(sent);
+    const active = baggage === undefined ? context.active() : propagation.setBaggage(context.active(), baggage);
     const beganMs = clock.monotonicMs();
     let failure: unknown;
     try {
-      return (await context.with(trace.setSpan(context.active(), span), () =>
-        handler(subject, ...rest),
-      )) as Awaited<Result>;
+      return (await context.with(trace.setSpan(active, span), () => handler(subject, ...rest))) as Awaited<Result>;
     } catch (error) {
       failure = error ?? new Error('the handler failed without an error');
       span.setStatus({ code: SpanStatusCode.ERROR, message: String((failure as Error).message ?? failure) });
@@ -48,7 +59,7 @@ export function traced<Subject extends Handled, Rest extends readonly unknown[],
   };
 }
 
-function beginProcess({ tracer, system }: Instruments, subject: Handled): Span {
+function beginProcess({ tracer, system }: Instruments, subject: Handled, sent: Context): Span {
   const attributes = { ...system, ...operations.process, ...placeAttributes(subject) };
   const name = `process ${subject.topic}`;
   if ('records' in subject) {
@@ -64,5 +75,5 @@ function beginProcess({ tracer, system }: Instruments, subject: Handled): Span {
   const options = { kind: SpanKind.CONSUMER, attributes: own, links: linksTo([subject]) };
   // All occurrences have the headers of their declaration, whose trace would otherwise never end.
   const repeats = subject.headers.some(([header]) => header === 'schedule.next');
-  return tracer.startSpan(name, options, repeats ? ROOT_CONTEXT : extract(subject.headers));
+  return tracer.startSpan(name, options, repeats ? ROOT_CONTEXT : sent);
 }

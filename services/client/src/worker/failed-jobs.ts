@@ -6,6 +6,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { type DeadLetterWriter, describeError, placeOf } from '../consumer/record-runner.ts';
 import type { ConsumerRecord, Deserializers } from '../consumer-record.ts';
 import { JobTimeoutError, type KafkaError } from '../errors.ts';
+import type { ObservableResults } from '../rules/observable-results.ts';
 import type { Attempt, Failure } from './attempt.ts';
 import type { Job } from './job.ts';
 import type { OutageDetector } from './outage-detector.ts';
@@ -31,9 +32,13 @@ export class FailedJobs<K, V> {
   /** Ends the waits of the jobs that are `delayed` or `dead`, which have a lock but no handler. */
   readonly #waits = new Map<Job, AbortController>();
   readonly #inContext = captureContext();
+  readonly #results: ObservableResults;
   #isClosing = false;
+  /** Whether a failure counts against no job, because the application may have closed what the job needs. */
+  #isExcusing = false;
 
-  constructor(parts: FailedJobsParts<K, V>) {
+  constructor(parts: FailedJobsParts<K, V>, results: ObservableResults) {
+    this.#results = results;
     this.#parts = parts;
   }
 
@@ -57,13 +62,14 @@ export class FailedJobs<K, V> {
     if (postponedMs !== undefined) {
       cluster.logger.debug({ ...fields, delayMs: postponedMs }, 'job postponed');
       void this.#postpone(job, postponedMs, error instanceof PostponeError ? undefined : outages);
+    } else if (this.#isExcusing && !isFinal) {
+      cluster.logger.warn(fields, 'job failed during the shutdown, returning it');
+      job.acknowledge(ackTypes.return);
     } else if (!isLast) {
       const delayMs = backoffMs(failures - 1, options.retry?.backoffMs ?? defaultBackoffMs, delayMsMax);
       cluster.logger.warn(fields, 'job failed, retrying');
       void this.#retry(job, Math.ceil(delayMs));
     } else if (this.#isClosing && !isFinal && deliveryCount < deliveryLimit()) {
-      // The application may have closed what the job needs. The delivery counts, because a bad job would otherwise
-      // occupy every process that runs only one job.
       cluster.logger.warn(fields, 'job failed during the shutdown, releasing it');
       job.acknowledge(ackTypes.release);
     } else {
@@ -76,8 +82,12 @@ export class FailedJobs<K, V> {
     this.#waits.get(job)?.abort(error);
   }
 
-  /** Ends the delays. Dead letters get one more attempt. */
-  close(): void {
+  /**
+   * Ends the delays. Dead letters get one more attempt. Deliveries still count in a worker that has completed no job,
+   * because a bad job would otherwise occupy every process that runs only one. Kafka's protocol counts them all.
+   */
+  close(hasCompletedJobs: boolean): void {
+    if (!this.#isClosing) this.#isExcusing = hasCompletedJobs && !this.#isKafka;
     this.#isClosing = true;
     for (const [job, wait] of this.#waits) if (job.phase === 'delayed') wait.abort();
   }
@@ -160,7 +170,7 @@ export class FailedJobs<K, V> {
       job.restore(record);
       record = job.record;
     }
-    await deadLetter?.(record, error, signal);
+    this.#results.check(await deadLetter?.(record, error, signal), 'the function deadLetter');
   }
 
   /** A function that never settles would otherwise keep the job locked without any report. */

@@ -6,6 +6,7 @@ import { captureContext } from '../async-context.ts';
 import type { RecordHandler } from '../consumer/record-runner.ts';
 import type { ConsumerRecord } from '../consumer-record.ts';
 import { DeliveryLimitError, JobTimeoutError, type KafkaError, UnrecoverableError } from '../errors.ts';
+import { ObservableResults } from '../rules/observable-results.ts';
 import { Attempt, type Failure, JobContext } from './attempt.ts';
 import { FailedJobs, type FailedJobsParts } from './failed-jobs.ts';
 import type { Job } from './job.ts';
@@ -22,6 +23,7 @@ const callingAttempt = new AsyncLocalStorage<Attempt>();
 
 /** Runs the handler for a job within its time limit, and accepts the job or passes it to `FailedJobs`. */
 export class JobRunner<K, V> {
+  readonly results: ObservableResults;
   readonly #parts: JobRunnerParts<K, V>;
   readonly #attempts = new Map<Job, Attempt>();
   readonly #failed: FailedJobs<K, V>;
@@ -30,7 +32,8 @@ export class JobRunner<K, V> {
 
   constructor(parts: JobRunnerParts<K, V>) {
     this.#parts = parts;
-    this.#failed = new FailedJobs(parts);
+    this.results = new ObservableResults(parts.cluster.logger, () => parts.cluster.nowMs());
+    this.#failed = new FailedJobs(parts, this.results);
   }
 
   /** Whether the caller is one of the running handlers. */
@@ -81,8 +84,8 @@ export class JobRunner<K, V> {
     this.#failed.onLockLost(job, error);
   }
 
-  close(): void {
-    this.#failed.close();
+  close(hasCompletedJobs: boolean): void {
+    this.#failed.close(hasCompletedJobs);
   }
 
   /** Returns all unfinished jobs. They are not at fault, so their deliveries do not count. */
@@ -121,7 +124,13 @@ export class JobRunner<K, V> {
     }
     if (job.isEnded || !this.#isRunning(attempt)) return { error: attempt.controller.signal.reason };
     attempt.isDeserialized = true;
-    await callingAttempt.run(attempt, this.#parts.handler, record as ConsumerRecord<K, V>, new JobContext(attempt));
+    const result = callingAttempt.run(
+      attempt,
+      this.#parts.handler,
+      record as ConsumerRecord<K, V>,
+      new JobContext(attempt),
+    );
+    this.results.check(await result, 'the handler of the worker');
     return undefined;
   }
 }

@@ -34,7 +34,7 @@ export interface WorkerHealth {
   readonly skippedJobs?: number;
   /** Present while the worker is paused by `pause()` or by `pauseOnOutage`. */
   readonly pausedBy?: 'application' | 'outage';
-  /** Describes a problem that the worker is retrying. */
+  /** Describes a problem that the worker is retrying, or a handler that has returned an Observable. */
   readonly reason: string | undefined;
   /** The error that has ended the worker. */
   readonly error: KafkaError | undefined;
@@ -179,7 +179,7 @@ export class Worker<K = Buffer, V = Buffer> {
       runningJobs: this.#queue.runningCount,
       ...(this.#parts.options.skipSuperseded ? { skippedJobs: this.#queue.skippedCount } : {}),
       ...(isPaused || isProbing ? { pausedBy: isPaused ? 'application' : 'outage' } : {}),
-      reason: problems.reason,
+      reason: problems.reason ?? this.#runner.results.reason,
       error: this.#error,
     };
   }
@@ -208,6 +208,11 @@ export class Worker<K = Buffer, V = Buffer> {
     // A handler that awaits this call would wait for itself.
     if (this.#runner.isInHandler) await until(cluster, this.#closed, cluster.nowMs() + callingHandlerMs);
     if (!this.#runner.isInHandler) await this.#closed;
+  }
+
+  /** @internal Whether the caller is one of the running handlers. */
+  get isInHandler(): boolean {
+    return this.#runner.isInHandler;
   }
 
   /** Same as `close()`. */
@@ -304,7 +309,7 @@ export class Worker<K = Buffer, V = Buffer> {
     this.#graceMs = Math.max(closeGrace.minMs, Math.min(this.#graceMs, byMs - nowMs));
     this.#leaveLimit?.by(this.#leaveByMs);
     this.#queue.close();
-    this.#runner.close();
+    this.#runner.close(this.#counters.accepted > 0);
     this.#wake();
   }
 

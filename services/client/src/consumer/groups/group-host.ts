@@ -81,8 +81,8 @@ export interface ConsumerHealth {
   /** The error that ended the membership; only with `failed`. */
   readonly error: KafkaError | undefined;
   /**
-   * The problem that the consumer is retrying, such as unreachable brokers, a missing topic or a missing member.
-   * Undefined if there is no problem.
+   * The problem that the consumer is retrying, such as unreachable brokers, a missing topic or a missing member. Also
+   * reports a handler that has returned an Observable. Undefined if there is no problem.
    */
   readonly reason: string | undefined;
 }
