@@ -55,7 +55,7 @@ export const consumerMutants: readonly Mutant[] = [
   {
     name: 'write-dead-letters-in-a-shutdown',
     file: `${sdk}consumer/record-runner.ts`,
-    line: 'if (this.#stop.signal.aborted || this.#parts.isClosed()) {',
+    line: 'if (this.#stop.signal.aborted || this.#parts.gate.isClosing) {',
     wrong: 'if (false) {',
     guard: 'row 119',
     test: `${sdk}closing.test.ts`,

@@ -26,7 +26,7 @@ export class ConsumerLifecycle {
   readonly #cluster: Cluster;
   readonly #config: ConsumerConfig;
   readonly #steps: ClosingSteps;
-  /** Set while the client waits for its workers, before it closes this consumer. True if the caller is a running job. */
+  /** Set by the client, which closes its workers before this consumer. True if the caller is a running job. */
   isInLastJob: (() => boolean) | undefined;
   #isClosed = false;
   /**

@@ -431,6 +431,11 @@ export class Consumer<K = Buffer, V = Buffer> {
     return this.#delivery.progress.finished();
   }
 
+  /** @internal Counts as a poll for max.poll.interval.ms, but starts no rebalance. */
+  noteActive(): void {
+    this.#group?.onActive(this.#cluster.nowMs());
+  }
+
   /** Same as `close()`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();

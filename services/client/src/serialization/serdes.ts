@@ -21,7 +21,7 @@ export const integer = (): Serde<number> => whole('integer', 4);
 
 function whole(name: string, size: 2 | 4): Serde<number> {
   const limit = 2 ** (size * 8 - 1);
-  return {
+  return withOwnBytes<Serde<number>>({
     serialize: (value) => {
       if (!Number.isInteger(value) || value < -limit || value >= limit) {
         throw new RangeError(
@@ -33,7 +33,7 @@ function whole(name: string, size: 2 | 4): Serde<number> {
       return bytes;
     },
     deserialize: (bytes) => sized(name, bytes, size).readIntBE(0, size),
-  };
+  });
 }
 
 /** Buffer's own methods for longs compute with bigints, which takes several times as long. */
@@ -44,7 +44,7 @@ export function long(): Serde<bigint> & {
   /** Throws for a number that is not a safe integer, and for a bigint of more than 64 bits. */
   serialize(value: bigint | number): Buffer;
 } {
-  return {
+  return withOwnBytes<ReturnType<typeof long>>({
     serialize: (value: bigint | number) => {
       const number = typeof value === 'number' && Number.isSafeInteger(value) ? BigInt(value) : value;
       if (typeof number !== 'bigint' || BigInt.asIntN(64, number) !== number) {
@@ -61,43 +61,43 @@ export function long(): Serde<bigint> & {
       longView.setInt32(4, bytes.readInt32BE(4));
       return longView.getBigInt64(0);
     },
-  };
+  });
 }
 
 /** Java's Float: 4 bytes, which keep about seven digits. */
 export function float(): Serde<number> {
-  return {
+  return withOwnBytes<Serde<number>>({
     serialize: (value) => {
       const bytes = Buffer.allocUnsafe(4);
       bytes.writeFloatBE(expectType('number', value));
       return bytes;
     },
     deserialize: (bytes) => sized('float', bytes, 4).readFloatBE(),
-  };
+  });
 }
 
 /** Java's Double: 8 bytes. */
 export function double(): Serde<number> {
-  return {
+  return withOwnBytes<Serde<number>>({
     serialize: (value) => {
       const bytes = Buffer.allocUnsafe(8);
       bytes.writeDoubleBE(expectType('number', value));
       return bytes;
     },
     deserialize: (bytes) => sized('double', bytes, 8).readDoubleBE(),
-  };
+  });
 }
 
 /** Java's Boolean: one byte, 1 or 0. */
 export function boolean(): Serde<boolean> {
-  return {
+  return withOwnBytes<Serde<boolean>>({
     serialize: (value) => Buffer.of(expectType('boolean', value) ? 1 : 0),
     deserialize: (bytes) => {
       const [byte] = sized('boolean', bytes, 1);
       if (byte !== 0 && byte !== 1) throw new RangeError(`a boolean is the byte 0 or 1, not ${byte}`);
       return byte === 1;
     },
-  };
+  });
 }
 
 /** Bytes, unchanged. Bytes that are read are a view of the fetched data. */
@@ -122,10 +122,10 @@ export function uuid(): Serde<string> {
     if (typeof text === 'string' && uuidText.test(text)) return text.toLowerCase();
     throw new TypeError(`${JSON.stringify(text)} is not a UUID such as 123e4567-e89b-12d3-a456-426614174000`);
   };
-  return {
+  return withOwnBytes<Serde<string>>({
     serialize: (value) => Buffer.from(check(value)),
     deserialize: (read) => check(read.toString()),
-  };
+  });
 }
 
 export { type JsonOptions, json } from './json-serde.ts';

@@ -12,7 +12,7 @@ const first = (): { topic: string; partition: number } => ({ topic: 'in', partit
 export function lookups(program: Program, consumer: AnyConsumer): Promise<unknown> {
   return Promise.all([
     [consumer.assignment(), consumer.subscription(), consumer.paused(), consumer.groupMetadata()],
-    [consumer.health(), consumer.counters, consumer.lag()],
+    [consumer.health(), consumer.counters, consumer.lag(), consumer.isClosing],
     consumer.partitionsFor('in'),
     consumer.beginningOffsets([first()]),
     consumer.endOffsets([first()]),
