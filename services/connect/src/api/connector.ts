@@ -66,7 +66,7 @@ export interface SinkContext<Config> extends TaskContext<Config> {
   readonly errors: {
     /**
      * Skips the record and writes it to the dead letter queue if `errors.tolerance` is `all`. Otherwise it throws, and
-     * the task fails without committing the record's offset.
+     * the task fails without committing the record's offset. It also throws in a stopping task.
      */
     report(record: SinkRecord, error: unknown): void;
     /** Resolves when all dead letters so far are acknowledged. Await it before storing offsets in the target system. */
@@ -92,15 +92,19 @@ export interface SinkTask {
    * delivers them one by one after a permanent error, so that further restarts do not repeat those before the cause.
    */
   readonly isRepeatable?: boolean;
+  /** The number of consumed records for each `put`, at most. By default, it adapts to the duration of the calls. */
+  readonly recordsPerPut?: number;
   /**
    * Writes one or more records, which are in order for each partition. Unless the task has `flush`, their offsets may
-   * be committed when the promise resolves. After a `RetriableError`, it is called again with the same records.
+   * be committed when the promise resolves. After a `RetriableError`, it is called again with the same records,
+   * which have their original content again. A sink that buffers must then still have those of earlier calls.
    */
   put(records: readonly SinkRecord[]): Awaitable<void>;
   /**
    * For tasks that buffer. Called before each commit. It either makes all records durable and returns nothing, or
    * returns the next offset to read for each partition that may be committed. An offset beyond the delivered records
-   * is lowered to their end.
+   * is lowered to their end. After a `RetriableError`, the records since the last commit are delivered again, unless
+   * the connector has `flush.keeps.records=true`.
    */
   flush?(): Awaitable<void> | Awaitable<readonly TopicOffset[] | undefined>;
   /** Called about once per second while no records arrive, for example to close a file on time. */
@@ -132,7 +136,7 @@ export type SourceItem =
 export interface SourceContext<Config> extends TaskContext<Config> {
   /** The stored source offsets of the connector. */
   readonly offsets: {
-    /** Returns the offset that was stored for a source partition when the task started. */
+    /** Returns a copy of the offset that was stored for a source partition when the task started. */
     get(partition: SourceFields): SourceFields | undefined;
     /** Registers a function that is called when an offset is stored and all records before it are acknowledged. */
     onCommitted(listener: (position: SourcePosition) => Awaitable<void>): void;

@@ -50,8 +50,9 @@ export class ConnectorOffsets {
     this.#stored = new Map(stored.map((entry) => [identityOf(entry.partition), entry]));
   }
 
+  /** Returns a copy, which the source may advance. */
   get(partition: SourceFields): SourceFields | undefined {
-    return this.#stored.get(identityOf(partition))?.offset ?? undefined;
+    return structuredClone(this.#stored.get(identityOf(partition))?.offset ?? undefined);
   }
 
   /** Makes `get` return undefined for a partition that the connector has removed. */

@@ -59,6 +59,11 @@ export const errorSettings = {
 export const sinkSettings = {
   topics: { type: 'list', default: [], doc: 'Topics to read' },
   'topics.regex': { type: 'string', default: '', doc: 'Regular expression for the whole names of the topics to read' },
+  'flush.keeps.records': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether the sink keeps its records if flush fails transiently. Otherwise they are delivered again',
+  },
   'errors.deadletterqueue.topic.name': { type: 'string', default: '', doc: 'Topic that receives the skipped records' },
   'errors.deadletterqueue.topic.replication.factor': {
     type: 'int',

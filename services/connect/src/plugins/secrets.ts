@@ -1,4 +1,5 @@
 import { unescape as percentDecoded } from 'node:querystring';
+import { inspect } from 'node:util';
 import type { ClientLogger } from '@naru/client';
 
 export const hidden = '[hidden]';
@@ -83,11 +84,13 @@ export class Secrets {
 }
 
 export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  if (error instanceof Error) return String(error.message);
+  // A plugin can throw anything, and `String` fails for an object without a prototype.
+  return typeof error === 'object' && typeof error?.toString !== 'function' ? inspect(error) : String(error);
 }
 
 function traceOf(error: unknown, depth: number): string {
-  if (!(error instanceof Error)) return String(error);
+  if (!(error instanceof Error)) return messageOf(error);
   // The first line of `stack` has the name at the time of construction, which is before a subclass sets its own.
   const frames = error.stack?.match(/\n +at .*/g)?.join('') ?? '';
   const own = error.stack?.includes('\nCaused by: ') ? error.stack : `${error.name}: ${error.message}${frames}`;

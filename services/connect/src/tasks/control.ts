@@ -15,12 +15,14 @@ export class Control {
   readonly #timers: Timers;
   readonly #shutdownMs: number;
   readonly #connector = new AbortController();
+  readonly #onLaterError: (error: unknown) => void;
   #isAborted = false;
   #changed = new AbortController();
   #deadlines: readonly Timer[] = [];
   #expire = (): void => {};
 
-  constructor(timers: Timers, shutdownMs: number) {
+  constructor(timers: Timers, shutdownMs: number, onLaterError: (error: unknown) => void) {
+    this.#onLaterError = onLaterError;
     this.#timers = timers;
     this.#shutdownMs = shutdownMs;
     this.expired = new Promise((resolve) => {
@@ -59,9 +61,11 @@ export class Control {
     this.#notify();
   }
 
-  /** Stops the task with this error. Errors after the connector's calls were aborted are consequences of that. */
+  /** Stops the task with this error. Errors after the first one or after the abort are probably consequences. */
   fail(error: unknown): void {
-    if (!this.#isAborted && error !== interrupted) this.failure ??= { error };
+    const isExpected = error === interrupted || (this.#isAborted && Object(error).name === 'AbortError');
+    if (!isExpected && !this.hasFailed) this.failure = { error };
+    else if (!isExpected && error !== this.failure?.error) this.#onLaterError(error);
     this.stop();
   }
 

@@ -25,6 +25,12 @@ export class Origin implements TopicOffset {
     this.#raw = keepsBytes ? raw : undefined;
   }
 
+  /** Undoes what a plugin has changed. */
+  resetTo({ topic, partition, offset }: ConsumerRecord): this {
+    if (!Object.isFrozen(this)) Object.assign(this, { topic, partition, offset });
+    return this;
+  }
+
   /** Calls `skip` only once for a record, so that a repeated `put` does not write a second dead letter. */
   static skipOnce(origin: TopicOffset, skip: (raw: ConsumerRecord | undefined) => void): void {
     if (!(#raw in origin)) throw new ConnectError('errors.report needs a record with the origin that put has received');

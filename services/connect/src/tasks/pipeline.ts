@@ -7,6 +7,9 @@ import type { Predicate, Transform } from '../api/transform.ts';
 import { keyValues } from '../data/key-values.ts';
 import type { SchemaAndValue } from '../data/schema.ts';
 import type { Part, Plan } from '../plugins/plan.ts';
+import { isUserCode } from '../plugins/user-code.ts';
+import { copyOfRecord } from './own-copies.ts';
+import { converterGuard } from './user-converters.ts';
 
 /** Where a record has failed, with the names of Kafka Connect's stages. */
 export interface Stage {
@@ -46,20 +49,29 @@ interface TransformStage extends Stage {
   readonly transform: Transform;
   readonly predicate: Predicate | undefined;
   readonly negate: boolean;
+  readonly hasUserCode: boolean;
 }
 
 export const noHeaders: readonly Header[] = Object.freeze([]);
 
 export async function createPipeline({ converters, transforms }: Plan, log?: ClientLogger): Promise<Pipeline> {
+  const guarded = converterGuard();
   const create = async (part: Part): Promise<ConverterStage> => {
     const { name, plugin, config, properties } = converters[part];
     const stage = `${part.toUpperCase() as Uppercase<Part>}_CONVERTER` as const;
-    return { stage, plugin: name, converter: await plugin.create(config, part, properties, log) };
+    const converter = await plugin.create(config, part, properties, log);
+    return { stage, plugin: name, converter: isUserCode(name) ? guarded(converter) : converter };
   };
-  const steps = transforms.map(({ name, plugin, config, predicate, negate }): TransformStage => {
-    const selects = predicate?.plugin.create(predicate.config);
-    return { stage: 'TRANSFORMATION', plugin: name, transform: plugin.create(config, log), predicate: selects, negate };
-  });
+  const steps = transforms.map(
+    ({ name, plugin, config, predicate, negate }): TransformStage => ({
+      stage: 'TRANSFORMATION',
+      plugin: name,
+      predicate: predicate?.plugin.create(predicate.config),
+      transform: plugin.create(config, log),
+      negate,
+      hasUserCode: isUserCode(name) || isUserCode(predicate?.name ?? ''),
+    }),
+  );
   return new Pipeline(await create('key'), await create('value'), await create('header'), steps);
 }
 
@@ -68,6 +80,9 @@ export async function createPipeline({ converters, transforms }: Plan, log?: Cli
  * has returned one.
  */
 export class Pipeline {
+  /** Built-in plugins neither change their arguments nor reuse their results, which saves the copies. */
+  readonly hasUserCode: boolean;
+  readonly #hasUserSteps: boolean;
   readonly #key: ConverterStage;
   readonly #value: ConverterStage;
   readonly #header: ConverterStage;
@@ -78,6 +93,8 @@ export class Pipeline {
     this.#value = value;
     this.#header = header;
     this.#steps = steps;
+    this.#hasUserSteps = steps.some((step) => step.hasUserCode);
+    this.hasUserCode = this.#hasUserSteps || [key, value, header].some(({ plugin }) => isUserCode(plugin));
   }
 
   reportLosses(report: (loss: ConversionLoss) => void): void {
@@ -85,9 +102,10 @@ export class Pipeline {
   }
 
   /** Transforms and converts a record of a source. */
-  encode(record: ConnectRecord, hasKeyValues = false): Awaitable<readonly EncodedRecord[]> {
+  encode(original: ConnectRecord, hasKeyValues = false): Awaitable<readonly EncodedRecord[]> {
+    const record = this.hasUserCode ? copyOfRecord(original) : original;
     const encode = hasKeyValues ? this.#encodeWithKeyValues : this.#encodeOne;
-    const encoded = this.#steps.length === 0 ? [encode(record)] : this.#transform(record).map(encode);
+    const encoded = this.#steps.length === 0 ? [encode(record)] : this.#transform(record, false).map(encode);
     return encoded.some(isPromise) ? Promise.all(encoded) : (encoded as EncodedRecord[]);
   }
 
@@ -101,7 +119,11 @@ export class Pipeline {
     }
     const parts = [key, value, ...raw.headers.map(([, bytes]) => convert(this.#header, 'toConnect', topic, bytes))];
     return whenAll(parts, ([readyKey, readyValue, ...values]) => {
-      const headers = values.map((header, index) => ({ key: raw.headers[index]?.[0] as string, ...header }));
+      const headers = values.map((header, index) => ({
+        key: raw.headers[index]?.[0] as string,
+        ...header,
+        value: unshared(header.value),
+      }));
       return this.#decoded(raw, origin, readyKey as SchemaAndValue, readyValue as SchemaAndValue, headers);
     });
   }
@@ -116,16 +138,16 @@ export class Pipeline {
     const record = {
       topic,
       partition,
-      key: key.value,
+      key: unshared(key.value),
       keySchema: key.schema,
-      value: value.value,
+      value: unshared(value.value),
       valueSchema: value.schema,
       timestamp: timestamp < 0 ? undefined : timestamp,
       headers,
       origin,
     };
     if (this.#steps.length === 0) return [record];
-    return this.#transform(record).map(
+    return this.#transform(record, true).map(
       (one) => ((one as SinkRecord).origin === origin ? one : { ...one, origin }) as SinkRecord,
     );
   }
@@ -159,25 +181,31 @@ export class Pipeline {
     });
   };
 
-  #transform(record: ConnectRecord, from = 0, results: ConnectRecord[] = []): ConnectRecord[] {
+  /** Results that are `kept` outlive the next call of a transform, which may reuse its objects. */
+  #transform(record: ConnectRecord, areKept: boolean, from = 0, results: ConnectRecord[] = []): ConnectRecord[] {
     let current = record;
     for (let index = from; index < this.#steps.length; index++) {
       const result = apply(this.#steps[index] as TransformStage, current);
       if (result === null) return results;
       if (Array.isArray(result)) {
-        for (const one of result) this.#transform(one, index + 1, results);
+        for (const one of result) this.#transform(one, true, index + 1, results);
         return results;
       }
       current = result as ConnectRecord;
     }
-    results.push(current);
+    results.push(areKept && this.#hasUserSteps ? copyOfRecord(current) : current);
     return results;
   }
 }
 
 function apply(step: TransformStage, record: ConnectRecord): ReturnType<Transform> {
   try {
-    if (step.predicate !== undefined && Boolean(step.predicate(record)) === step.negate) return record;
+    const isSelected: unknown = step.predicate === undefined ? !step.negate : step.predicate(record);
+    if (isPromise(isSelected)) {
+      isSelected.catch(() => {});
+      throw new DataError('a predicate must return a boolean, and cannot be asynchronous');
+    }
+    if (Boolean(isSelected) === step.negate) return record;
     const result = step.transform(record);
     if (result === null || (Array.isArray(result) ? result.every(isRecord) : isRecord(result))) return result;
     if (isPromise(result)) result.catch(() => {});
@@ -185,6 +213,11 @@ function apply(step: TransformStage, record: ConnectRecord): ReturnType<Transfor
   } catch (error) {
     throw new StageFailure(step, error);
   }
+}
+
+/** Bytes may be a view of the consumed record, which a retry or a dead letter needs unchanged. */
+function unshared(value: unknown): unknown {
+  return value instanceof Buffer ? Buffer.from(value) : value;
 }
 
 function isRecord(result: unknown): boolean {

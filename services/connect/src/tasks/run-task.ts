@@ -26,7 +26,9 @@ export interface LocalRun extends TaskRun {
 /** Runs a task once in the calling thread. */
 export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment): LocalRun {
   const { runtime, settings, connection } = environment;
-  const control = new Control(runtime.timers, settings['task.shutdown.graceful.timeout.ms']);
+  const control = new Control(runtime.timers, settings['task.shutdown.graceful.timeout.ms'], (error) =>
+    host.log('info', { err: secrets.error(error) }, 'a call failed while the task was ending'),
+  );
   const topics = new Set<string>();
   let { secrets } = environment;
   let client: Client | undefined;

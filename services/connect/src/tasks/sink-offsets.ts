@@ -1,6 +1,7 @@
 import type { ConsumerRecord, TopicPartition } from '@naru/client';
 import { partitionKey } from '../api/partition-key.ts';
 import type { TopicOffset } from '../api/record.ts';
+import { FinalError } from './task.ts';
 
 /** Returns the offset after the last record of each partition. */
 export function endsOf(records: readonly TopicOffset[]): TopicOffset[] {
@@ -9,6 +10,12 @@ export function endsOf(records: readonly TopicOffset[]): TopicOffset[] {
   );
   const ends = new Map(lasts.map((last) => [partitionKey(last), last]));
   return Array.from(ends.values(), ({ topic, partition, offset }) => ({ topic, partition, offset: offset + 1n }));
+}
+
+/** A record of the sink stands for everything that its partition has delivered. */
+function isOffset(entry: unknown): boolean {
+  const { topic, partition, offset, origin } = Object(entry);
+  return typeof topic === 'string' && partition >= 0 && (offset >= 0 || origin !== undefined);
 }
 
 /** Tracks how far a sink has received each partition, until that offset is committed. */
@@ -26,8 +33,9 @@ export class SinkOffsets {
     });
   }
 
-  get isCommitted(): boolean {
-    return this.#delivered.size === 0;
+  /** The ends of the partitions that have delivered records which are not committed. */
+  get uncommitted(): TopicOffset[] {
+    return [...this.#delivered.values()];
   }
 
   /** Marks the records before these offsets as delivered. */
@@ -43,8 +51,11 @@ export class SinkOffsets {
   }
 
   /** Returns the offsets to commit. Those that a sink has `flushed` count only as far as it has received records. */
-  toCommit(flushed: readonly TopicOffset[] | undefined): TopicOffset[] {
-    return (flushed ?? [...this.#delivered.values()]).flatMap((wanted) => {
+  toCommit(flushed: unknown): TopicOffset[] {
+    // Each restart would write the same records again.
+    if (flushed !== undefined && !(Array.isArray(flushed) && flushed.every(isOffset)))
+      throw new FinalError('flush must return nothing, or an array of { topic, partition, offset }; correct the sink');
+    return ((flushed as TopicOffset[] | undefined) ?? this.uncommitted).flatMap((wanted) => {
       const delivered = this.#delivered.get(partitionKey(wanted));
       if (delivered === undefined) return [];
       const offset = wanted.offset < delivered.offset ? BigInt(wanted.offset) : delivered.offset;

@@ -1,10 +1,13 @@
+import { setMaxListeners } from 'node:events';
 import {
   CommitFailedError,
   type Consumer,
   type ConsumerRecord,
+  clientSettings,
   RebalanceInProgressError,
   type TopicPartition,
 } from '@naru/client';
+import { isObservable, ObservableResults } from '@naru/client/internal';
 import type { Awaitable } from '../api/connector.ts';
 import { RetriableError } from '../api/errors.ts';
 import { type KeyedContext, type KeyedTask, keyed } from '../api/keyed-sink.ts';
@@ -16,9 +19,12 @@ import { interrupted } from './control.ts';
 import { DeadLetters, Origin } from './dead-letters.ts';
 import { KeyedDelivery } from './keyed-delivery.ts';
 import { createPipeline, isPromise, type Pipeline, StageFailure } from './pipeline.ts';
+import { SinkCall } from './sink-call.ts';
 import { confirmMembership } from './sink-claims.ts';
 import { endsOf, SinkOffsets } from './sink-offsets.ts';
+import { SinkPace } from './sink-pace.ts';
 import { counter, isRetriable, sinkGroupId, type TaskScope } from './task.ts';
+import { taskClock } from './task-clock.ts';
 import { Tolerance } from './tolerance.ts';
 import { recreatedTopic, withTopicIds } from './topics.ts';
 
@@ -29,6 +35,8 @@ const stallMs = 2_000;
 const searchSteps = 500;
 /** A pattern is matched again at this age of the metadata. The usual default would delay a new topic by minutes. */
 const patternAgeMs = 10_000;
+/** After this many consecutive failures of `flush`, the sink is no longer replaced. */
+const replacementsMax = 3;
 
 /** Runs a sink task until it is stopped or fails. */
 export async function runSink(scope: TaskScope<SinkPlan>): Promise<void> {
@@ -43,11 +51,16 @@ export async function runSink(scope: TaskScope<SinkPlan>): Promise<void> {
 class SinkRun {
   readonly #scope: TaskScope<SinkPlan>;
   readonly #deadLetters: DeadLetters | undefined;
-  readonly #decode: (raw: ConsumerRecord) => Awaitable<readonly SinkRecord[]>;
   readonly #tolerance: Tolerance;
   readonly #consumer: Consumer;
   readonly #offsets = new SinkOffsets();
+  readonly #pace: SinkPace;
+  readonly #observables: ObservableResults;
+  /** The partitions whose start position may have to be committed. */
+  readonly #unstarted = new Map<string, TopicPartition>();
+  #pipeline: Pipeline;
   #task!: KeyedTask;
+  #taskLife = new AbortController();
   #keyed: KeyedDelivery | undefined;
   #activeAtMs = Number.POSITIVE_INFINITY;
   #hasStalled = false;
@@ -58,6 +71,10 @@ class SinkRun {
   #isWaiting = false;
   #isPaused = false;
   #isClosed = false;
+  /** Whether a failed `flush` may have dropped records. Nothing is committed until they are delivered again. */
+  #isInDoubt = false;
+  #failedFlushes = 0;
+  #polledAtMs = 0;
   #commitAtMs = 0;
   #searchStepsLeft = 0;
 
@@ -65,7 +82,10 @@ class SinkRun {
     const { client, plan, spec, environment } = scope;
     this.#scope = scope;
     this.#deadLetters = deadLetters;
-    this.#decode = (raw) => pipeline.decode(raw, new Origin(raw, deadLetters !== undefined));
+    this.#pipeline = pipeline;
+    const interval = 'max.poll.interval.ms';
+    this.#pace = new SinkPace(Number(plan.clients.consumer[interval] ?? clientSettings.consumer[interval].default));
+    this.#observables = new ObservableResults(scope.log, () => this.#nowMs());
     this.#tolerance = new Tolerance(scope, (delayMs) => this.#waitInGroup(delayMs));
     this.#consumer = client.consumer({
       'client.id': `connector-consumer-${spec.connector}-${spec.task}`,
@@ -112,8 +132,13 @@ class SinkRun {
       pass: (positions) => this.#offsets.advance(positions),
       applyPause: () => this.#applyPause(),
     });
+    this.#taskLife = new AbortController();
+    const signal = AbortSignal.any([this.#scope.control.signal, this.#taskLife.signal]);
+    setMaxListeners(0, signal);
     const context: KeyedContext<SinkPlan['config']> = {
       ...this.#scope.context,
+      signal,
+      clock: taskClock(this.#scope.environment.runtime, signal),
       host: delivery.host,
       errors: { report: (record, error) => this.#report(record, error), flush: async () => this.#deadLetters?.flush() },
       requestCommit: () => {
@@ -121,34 +146,47 @@ class SinkRun {
       },
     };
     this.#task = await this.#scope.plan.connector.start(context);
-    if (this.#task[keyed]) this.#keyed = delivery;
+    if (this.#task[keyed]) {
+      this.#keyed = delivery;
+      // These sinks write in bulk, and reject repeated records.
+      this.#pace.size = Number.POSITIVE_INFINITY;
+    }
     await this.#keyed?.start(this.#task);
   }
 
   async #stopTask(): Promise<void> {
+    const task = this.#task;
+    // The start of its replacement can fail.
+    this.#task = { put() {} };
+    this.#taskLife.abort();
     try {
-      await this.#task.stop?.();
+      await task.stop?.();
     } catch (err) {
       this.#scope.log.warn({ err }, 'the task could not release its resources');
     }
   }
 
   async #loop(): Promise<void> {
-    const { control, host } = this.#scope;
+    const { control, host, spec } = this.#scope;
     let hasDelivered = false;
     while (!control.isStopping) {
       try {
+        if (control.isPaused) this.#unread();
         const waitMs = Math.min(idleMs, this.#keyed?.pollMs ?? idleMs, this.#commitAtMs - this.#nowMs());
-        this.#batch = await this.#poll(Math.max(1, waitMs));
+        if (this.#batch.length === 0) this.#batch = await this.#poll(this.#isInDoubt ? 0 : Math.max(1, waitMs));
+        else if (this.#nowMs() - this.#polledAtMs > idleMs) await this.#waitInGroup(0);
+        if (this.#unstarted.size > 0) await this.#retrying(() => this.#commitStarts());
         if (control.isStopping) return;
-        if (this.#batch.length > 0) {
-          await this.#deliverBatch();
-          if (!hasDelivered && !control.hasFailed) host.onEvent('delivered');
-          hasDelivered = true;
+        if (this.#isInDoubt) await this.#redeliver();
+        else if (this.#batch.length > 0) {
+          await this.#deliverNext();
+          if (!hasDelivered && !control.hasFailed && this.#batch.length === 0) host.onEvent('delivered');
+          hasDelivered ||= this.#batch.length === 0;
         } else if (this.#task.idle !== undefined && !control.isPaused) await this.#retrying(() => this.#task.idle?.());
         if (this.#keyed && !control.isPaused && !control.isStopping)
           await this.#retrying(() => this.#keyed?.maintain());
-        if (this.#nowMs() >= this.#commitAtMs) await this.#retrying(() => this.#commit());
+        const isFull = (spec.counters[counter.uncommitted] as number) >= this.#pace.unflushedMax;
+        if (isFull || this.#nowMs() >= this.#commitAtMs) await this.#commitPatiently();
       } catch (error) {
         if (error !== interrupted) throw error;
         // The status still has the error of the abandoned retries.
@@ -172,7 +210,16 @@ class SinkRun {
     } catch (error) {
       if (signal.aborted && error === signal.reason) return [];
       throw error;
+    } finally {
+      this.#polledAtMs = this.#nowMs();
     }
+  }
+
+  /** Discards the undelivered records, which the owners of their partitions read again. */
+  #unread(): void {
+    const first = new Map(this.#batch.toReversed().map((record) => [partitionKey(record), record]));
+    for (const record of first.values()) this.#consumer.seek(record, record.offset);
+    this.#batch = [];
   }
 
   #applyPause(): void {
@@ -206,15 +253,30 @@ class SinkRun {
    * A resumed worker still has the records that it fetched before it lost their partitions, so it asks the group first.
    * That commits the earlier records, which a sink that buffers may not have written. Returns false as `write` does.
    */
-  async #put(records: readonly SinkRecord[], ends: readonly TopicOffset[]): Promise<boolean> {
+  async #put(call: SinkCall, ends: readonly TopicOffset[]): Promise<boolean> {
+    const { control, context, environment } = this.#scope;
     this.#noteActivity();
     if (this.#hasStalled && this.#task.flush === undefined) {
       const positions = ends.map((end) => ({ ...end, offset: this.#firstOf(end)!.offset }));
       await confirmMembership(this.#consumer, this.#keyed?.stamp(positions) ?? positions);
       this.#hasStalled = false;
     }
-    if (this.#keyed) return this.#keyed.write(records, ends);
-    if (records.length > 0) await this.#task.put(records);
+    if (control.isStopping) throw interrupted;
+    if (this.#keyed) return this.#keyed.write(call.records, ends);
+    if (call.records.length === 0) return true;
+    const watch = (): void => call.watch(() => this.#consumer.noteActive());
+    const timer = environment.runtime.timers.after(this.#pace.intervalMs / 4, watch);
+    let result: unknown;
+    try {
+      result = await this.#task.put(call.records.slice());
+    } finally {
+      timer.cancel();
+    }
+    if (!isObservable(result)) return true;
+    const isFirst = this.#observables.reason === undefined;
+    this.#observables.check(result, 'put');
+    const steps = [{ kind: 'manual', text: 'Correct the sink, reset its offsets, and dismiss this warning.' }] as const;
+    if (isFirst) await context.warnings?.raise({ id: 'observable', message: `${this.#observables.reason}`, steps });
     return true;
   }
 
@@ -222,8 +284,7 @@ class SinkRun {
    * A failed call may have written some of its records. Small calls move the offset up to the record that causes a
    * permanent error, so that further restarts do not write the others again.
    */
-  async #deliverBatch(): Promise<void> {
-    const { control, spec } = this.#scope;
+  async #deliverNext(): Promise<void> {
     const rewound = (this.#task.open || this.#keyed) && this.#offsets.firstRewound(this.#batch);
     if (rewound !== undefined) {
       // The restart gives `open` the id of the new topic.
@@ -231,28 +292,33 @@ class SinkRun {
       await this.#consumer.commitSync([{ topic: rewound.topic, partition: rewound.partition, offset: rewound.offset }]);
       throw new RetriableError(`the topic ${rewound.topic} was created again or truncated`);
     }
-    while (this.#searchStepsLeft > 0 && this.#batch.length > 0 && !control.isStopping) {
-      this.#searchStepsLeft--;
-      await this.#deliver(this.#batch.slice(0, Math.ceil((spec.suspects as number) / searchSteps)));
-      if (this.#task.flush !== undefined) await this.#retrying(() => this.#commit());
-    }
-    while (this.#batch.length > 0 && !control.isStopping) {
-      if (this.#keyed) await this.#retrying(() => this.#keyed?.claim(endsOf(this.#batch)));
-      await this.#deliver(this.#batch);
-    }
+    const isSearching = this.#searchStepsLeft-- > 0;
+    if (this.#task.flush !== undefined && (isSearching || this.#failedFlushes > 0)) this.#commitAtMs = 0;
+    if (this.#keyed) await this.#retrying(() => this.#keyed?.claim(endsOf(this.#batch)));
+    const size = isSearching
+      ? (this.#scope.spec.suspects as number) / searchSteps
+      : Math.min(this.#task.recordsPerPut || this.#pace.size, this.#pace.unflushedMax);
+    await this.#deliver(this.#batch.slice(0, Math.max(1, Math.ceil(size) || 1)));
   }
 
   /** Delivers the first records of `#batch`. If one is not tolerated, those before it are delivered and committed. */
   async #deliver(batch: readonly ConsumerRecord[]): Promise<void> {
-    const { counters } = this.#scope.spec;
-    const records: SinkRecord[] = [];
+    const { control, context, spec } = this.#scope;
+    const { counters } = spec;
+    const [call, startMs, retries] = [new SinkCall(this.#pipeline), this.#nowMs(), counters[counter.retries]];
+    let origin!: Origin;
+    const decode = (raw: ConsumerRecord): Awaitable<readonly SinkRecord[]> => {
+      origin = new Origin(raw, this.#deadLetters !== undefined);
+      return this.#pipeline.decode(raw, origin);
+    };
     let refusal: unknown;
     let count = 0;
     for (; count < batch.length; count++) {
-      const turn = this.#scope.context.clock.yield();
-      if (turn !== undefined) await turn;
+      const turn = context.clock.yield();
+      if (turn !== undefined) await turn.then(() => this.#consumer.noteActive());
+      if (control.isStopping) throw interrupted;
       const raw = batch[count] as ConsumerRecord;
-      let result = this.#tolerance.attempt(this.#decode, raw);
+      let result = this.#tolerance.attempt(decode, raw);
       if (isPromise(result)) result = await result;
       if (result instanceof StageFailure) {
         try {
@@ -262,16 +328,21 @@ class SinkRun {
           break;
         }
         if (this.#keyed) await this.#keyed.noteUnread(raw);
-      } else for (const record of result) records.push(record);
+      } else call.add(raw, origin, result);
     }
     this.#scope.count(counter.read, count);
     this.#scope.count(counter.uncommitted, count);
     const ends = endsOf(batch.slice(0, count));
-    if (count > 0 && !(await this.#retrying(() => this.#put(records, ends)))) return;
+    const put = async (attempt: number): Promise<boolean> => {
+      if (attempt > 0 && !this.#keyed) await call.restore(context.clock.yield);
+      return this.#put(call, ends);
+    };
+    if (count > 0 && !(await this.#retrying(put))) return;
+    if (count > 0 && counters[counter.retries] === retries) this.#pace.notePut(count, this.#nowMs() - startMs);
     await this.#deadLetters?.flush();
     // The sink may have caught the error of `errors.report`, or of an aborted call.
-    if (this.#scope.control.hasFailed) return;
-    this.#scope.count(counter.written, records.length);
+    if (control.hasFailed) return;
+    this.#scope.count(counter.written, call.records.length);
     this.#offsets.advance(ends);
     for (const { topic } of ends) this.#scope.useTopic(topic);
     this.#batch = this.#batch.slice(batch.length);
@@ -290,7 +361,8 @@ class SinkRun {
 
   #report({ origin }: SinkRecord, error: unknown): void {
     const { plan, control } = this.#scope;
-    // An aborted call says nothing about the record.
+    // The shutdown may have caused the failure. The abort prevents the commit, even if the sink catches its error.
+    if (control.isStopping) control.abort();
     control.signal.throwIfAborted();
     try {
       this.#skip(origin, new StageFailure({ stage: 'TASK_PUT', plugin: plan.common['connector.class'] }, error));
@@ -300,10 +372,10 @@ class SinkRun {
     }
   }
 
-  async #retrying<T>(call: () => Awaitable<T>): Promise<T> {
+  async #retrying<T>(call: (attempt: number) => Awaitable<T>): Promise<T> {
     for (let attempt = 0; ; attempt++) {
       try {
-        const result = await call();
+        const result = await call(attempt);
         if (attempt > 0) this.#scope.host.onEvent('delivered');
         return result;
       } catch (error) {
@@ -329,24 +401,87 @@ class SinkRun {
     if (isInterrupted()) throw interrupted;
   }
 
+  /** Without a committed offset, `auto.offset.reset` would skip the records that arrive before the next start. */
+  async #commitStarts(): Promise<void> {
+    const positionOf = async (one: TopicPartition): Promise<TopicOffset> => ({
+      ...one,
+      offset: this.#firstOf(one)?.offset ?? (await this.#consumer.position(one, { signal: AbortSignal.abort() })),
+    });
+    const results = await Promise.allSettled([...this.#unstarted.values()].map(positionOf));
+    const known = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+    const committed = known.length > 0 ? await this.#consumer.committed(known) : [];
+    const starts = known.filter((_, i) => committed[i]?.offset === undefined);
+    if (starts.length > 0) await (this.#keyed?.claim(starts) ?? confirmMembership(this.#consumer, starts));
+    for (const one of known) this.#unstarted.delete(partitionKey(one));
+  }
+
+  async #commitPatiently(): Promise<void> {
+    try {
+      await this.#commit();
+    } catch (error) {
+      if (!isRetriable(error)) throw error;
+      await this.#tolerance.backOff(error, this.#failedFlushes++);
+      // A sink that is not replaced may still have its records, and must not collect more of them during an outage.
+      if (!this.#isInDoubt || this.#failedFlushes % (replacementsMax + 1) === 0)
+        await this.#retrying(() => this.#commit());
+    }
+  }
+
+  /**
+   * It is unknown whether the sink still has the records of a failed `flush`. A new one has none, so it writes them
+   * once. The replacements end, because the first `flush` of each new sink may fail.
+   */
+  async #redeliver(): Promise<void> {
+    const { plan, log } = this.#scope;
+    const [partitions, { uncommitted }] = [this.#consumer.assignment(), this.#offsets];
+    if (Number.isInteger(Math.log2(this.#failedFlushes || 1)))
+      log.warn({}, 'delivering the records of a failed flush again; set flush.keeps.records=true if the sink has them');
+    await this.#close(partitions, false);
+    for (const one of uncommitted.length > 0 ? await this.#consumer.committed(uncommitted) : []) {
+      if (one.offset === undefined) this.#consumer.seekToBeginning([one]);
+      else this.#consumer.seek(one, one.offset);
+    }
+    this.#pipeline = await createPipeline(plan, log);
+    if (this.#failedFlushes <= replacementsMax) await this.#stopTask().then(() => this.#startTask());
+    this.#isInDoubt = false;
+    await this.#open(partitions);
+  }
+
+  /** Returns the offsets that the sink has made durable. */
+  async #flush(): Promise<TopicOffset[]> {
+    const { plan, spec, host } = this.#scope;
+    const startMs = this.#nowMs();
+    let flushed: unknown;
+    try {
+      flushed = await this.#task.flush?.();
+    } catch (error) {
+      this.#isInDoubt = !plan.sink['flush.keeps.records'];
+      throw error;
+    }
+    if (this.#isInDoubt) return [];
+    if (this.#failedFlushes > 0) host.onEvent('delivered');
+    this.#failedFlushes = 0;
+    this.#pace.noteFlush(spec.counters[counter.uncommitted] as number, this.#nowMs() - startMs);
+    return this.#offsets.toCommit(flushed ?? undefined);
+  }
+
   /** Throws the errors of the sink. A commit that the group refuses for now is repeated later. */
   async #commit(): Promise<void> {
     const { control, environment, log } = this.#scope;
     this.#scheduleCommit();
-    if (this.#offsets.isCommitted) return;
     // After a failure, it is unknown which of its records a buffering sink still has.
     const mayFlush = (): boolean => !control.hasFailed || this.#task.flush === undefined;
-    if (!mayFlush()) return;
-    const flushed = this.#offsets.toCommit((await this.#task.flush?.()) ?? undefined);
+    if (this.#offsets.uncommitted.length === 0 || !mayFlush()) return;
+    const flushed = await this.#flush();
     const offsets = this.#keyed?.stamp(flushed) ?? flushed;
     await this.#deadLetters?.flush();
     if (offsets.length === 0 || !mayFlush()) return;
+    if (!control.hasFailed) this.#scope.spec.counters[counter.uncommitted] = 0;
     try {
       await this.#consumer.commitSync(offsets, { timeoutMs: environment.settings['offset.flush.timeout.ms'] });
       this.#offsets.onCommitted(offsets);
       this.#scope.count(counter.commits);
       this.#scope.count(counter.advances);
-      if (!control.hasFailed) this.#scope.spec.counters[counter.uncommitted] = 0;
     } catch (err) {
       if (!(isRetriable(err) || err instanceof CommitFailedError || err instanceof RebalanceInProgressError)) throw err;
       log.warn({ err }, 'offsets were not committed; the next commit includes them');
@@ -356,6 +491,9 @@ class SinkRun {
   async #open(partitions: readonly TopicPartition[]): Promise<void> {
     this.#applyPause();
     const { control, client, plan, environment } = this.#scope;
+    if ((plan.clients.consumer['auto.offset.reset'] ?? 'earliest') !== 'earliest')
+      for (const { topic, partition } of partitions)
+        this.#unstarted.set(partitionKey({ topic, partition }), { topic, partition });
     if (partitions.length === 0 || control.isStopping || !(this.#task.open || this.#keyed)) return;
     // The consumer's user may describe its topics, whereas the worker's user may have no access to them.
     const admin = client.admin(connectionOf({ ...environment.connection, ...plan.clients.consumer }));
@@ -376,20 +514,18 @@ class SinkRun {
   async #close(partitions: readonly TopicPartition[], mayCommit: boolean): Promise<void> {
     if (partitions.length === 0) return;
     this.#revocations++;
-    // The undelivered batch is discarded as a whole, and the owners of its partitions read its records again.
-    const first = new Map(this.#batch.toReversed().map((record) => [partitionKey(record), record]));
-    for (const record of first.values()) this.#consumer.seek(record, record.offset);
-    this.#batch = [];
+    this.#unread();
     try {
-      if (mayCommit) await this.#commit();
+      if (mayCommit && !this.#isInDoubt) await this.#commit();
     } catch (err) {
       if (!isRetriable(err)) throw err;
       this.#scope.log.warn({ err }, 'the sink could not flush; the records since the last commit will be read again');
     } finally {
       this.#offsets.forget(partitions);
+      for (const one of partitions) this.#unstarted.delete(partitionKey(one));
       this.#keyed?.close(partitions);
     }
-    await this.#task.close?.(partitions);
+    await this.#task.close?.(structuredClone(partitions));
   }
 
   #scheduleCommit(): void {

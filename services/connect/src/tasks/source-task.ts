@@ -1,17 +1,19 @@
 import { once } from 'node:events';
-import { isDeepStrictEqual } from 'node:util';
 import type { Producer } from '@naru/client';
 import { type Awaitable, type SourceItem, transaction } from '../api/connector.ts';
 import { ConnectError } from '../api/errors.ts';
-import type { SourceFields, SourcePosition } from '../api/record.ts';
-import { ConnectorOffsets, checkStorable, coalesced, identityOf, isSourceFields } from '../offsets/store.ts';
+import type { SourcePosition, SourceRecord } from '../api/record.ts';
+import { type ConnectorOffset, ConnectorOffsets, checkStorable, coalesced, isSourceFields } from '../offsets/store.ts';
 import { offsetRecord } from '../offsets/topic-store.ts';
+import { isSame, YieldedPositions } from '../offsets/yielded-positions.ts';
 import type { SourcePlan } from '../plugins/plan.ts';
+import { isUserCode } from '../plugins/user-code.ts';
 import { Announcer } from '../repairs/announcer.ts';
 import type { StoredRequest } from '../repairs/notes.ts';
 import { SuspensionGuard } from '../repairs/suspension-guard.ts';
 import { interrupted } from './control.ts';
 import { createPipeline, type Pipeline, StageFailure } from './pipeline.ts';
+import { SourcePoll } from './source-poll.ts';
 import { SourceWriter } from './source-writer.ts';
 import { counter, patientProducer, type TaskScope, transactionalId } from './task.ts';
 
@@ -48,11 +50,6 @@ export async function runSource(scope: TaskScope<SourcePlan>): Promise<void> {
     await new SourceRun(scope, { pipeline, producer, stored, boundary, requests }).run(intervalMs);
 }
 
-interface Noted {
-  readonly partition: SourceFields;
-  offset: SourceFields | null;
-}
-
 interface SourceParts {
   readonly pipeline: Pipeline;
   readonly producer: Producer;
@@ -75,12 +72,10 @@ class SourceRun {
   readonly #guard: SuspensionGuard | undefined;
   readonly #listeners: ((position: SourcePosition) => Awaitable<void>)[] = [];
   readonly #commit = coalesced(() => this.#commitNow());
-  #positions = new Map<string, Noted>();
-  /** The entry of `#positions` that was noted last, which spares the lookup for consecutive records. */
-  #last: Noted | undefined;
+  readonly #positions = new YieldedPositions();
   #isInTransaction = false;
-  /** Whether a poll is partly written. A transaction must not end then, unless the connector ends it. */
-  #isInPoll = false;
+  /** The poll that is partly written. A transaction must not end then, unless the connector ends it. */
+  #poll: SourcePoll | undefined;
   #isCommitDue = false;
   #writing: Promise<void> | undefined;
   #committing: Promise<void> | undefined;
@@ -109,7 +104,7 @@ class SourceRun {
     }
     await this.#writing?.catch((error) => control.fail(error));
     // The connector's signal is aborted after the last commit, so that its listeners can still confirm the position.
-    const isAtBoundary = boundary !== 'connector' && !this.#isInPoll && control.failure === undefined;
+    const isAtBoundary = boundary !== 'connector' && !this.#poll && control.failure === undefined;
     await (boundary === undefined || isAtBoundary ? this.#commit() : this.#committing)?.catch((error) =>
       control.fail(error),
     );
@@ -119,6 +114,7 @@ class SourceRun {
 
   async #read(): Promise<void> {
     const { control, plan, context } = this.#scope;
+    const isOfUser = isUserCode(plan.common['connector.class']);
     const polls = plan.connector.read({
       ...context,
       offsets: {
@@ -129,10 +125,11 @@ class SourceRun {
       requestCommit: () => this.#requestCommit(),
       repairs: this.#repairs,
     });
-    for await (const poll of polls) {
+    for await (const yielded of polls) {
       try {
-        while (control.isPaused && !control.isStopping) await control.wait();
-        this.#writing = this.#writePoll(Array.isArray(poll) ? poll : [poll as SourceItem]);
+        const poll = new SourcePoll(Array.isArray(yielded) ? yielded : [yielded as SourceItem], isOfUser);
+        while (control.isPaused && !control.isStopping) await poll.during(control.wait());
+        this.#writing = this.#writePoll(poll);
         await this.#writing;
       } catch (error) {
         control.fail(error);
@@ -146,46 +143,40 @@ class SourceRun {
     this.#requestCommit();
   }
 
-  async #writePoll(items: readonly SourceItem[]): Promise<void> {
-    const { control } = this.#scope;
+  async #writePoll(poll: SourcePoll): Promise<void> {
+    const { control, context } = this.#scope;
     const { boundary } = this.#parts;
-    while (boundary !== undefined && this.#committing !== undefined) await this.#committing;
+    while (boundary !== undefined && this.#committing !== undefined) await poll.during(this.#committing);
     if (this.#guard !== undefined) await this.#guard.isCurrent();
     if (control.isStopping) return;
-    this.#isInPoll = true;
-    for (const item of items) {
-      const turn = this.#scope.context.clock.yield();
-      if (turn !== undefined) await turn;
-      // A poll may have its offset only at its end, so an orderly stop completes it.
+    this.#poll = poll;
+    // Whether the noted offsets cover all written records. Otherwise a stop completes the poll, to prevent duplicates.
+    let isCovered = boundary === undefined;
+    for (; poll.hasItem; poll.advance()) {
+      const turn = context.clock.yield();
+      if (turn !== undefined) await poll.during(turn);
       if (control.hasFailed) return;
+      if (control.isStopping && isCovered && !this.#positions.isSharedWith(poll.rest)) return;
+      let { item } = poll;
       if (typeof item === 'string' && Object.hasOwn(transaction, item)) {
-        if (boundary === 'connector') await this.#endTransaction(item);
+        if (boundary === 'connector') await poll.during(this.#endTransaction(item));
         continue;
       }
       if (!isItem(item))
         throw new ConnectError('a source must yield records with a value, or positions with an offset');
-      if (item.partition !== undefined && this.#last === undefined) checkStorable(item as Noted);
+      if (item.partition !== undefined && this.#positions.isEmpty) checkStorable(item as ConnectorOffset);
       if ('value' in item) {
-        if (boundary !== undefined && !this.#isInTransaction) await this.#begin();
-        const room = this.#writer.write(item);
+        if (boundary !== undefined && !this.#isInTransaction) await poll.during(this.#begin());
+        const room = this.#writer.write(poll.item as SourceRecord);
         this.#guard?.noteRecord(item.topic ?? '');
-        if (room !== undefined) await room;
+        if (room !== undefined) await poll.during(room);
+        item = poll.item as SourceRecord;
       }
-      if (item.partition !== undefined) this.#note(item as Noted);
+      if (item.offset === null) this.#parts.stored.remove(item.partition);
+      if (item.partition === undefined || !this.#positions.note(item as ConnectorOffset)) isCovered = false;
     }
-    this.#isInPoll = false;
+    this.#poll = undefined;
     if (boundary === 'poll' || this.#isCommitDue) this.#requestCommit();
-  }
-
-  #note({ partition, offset: yielded }: Noted): void {
-    // The connector may advance the same object before it yields the next record.
-    const offset = yielded && { ...yielded };
-    if (offset === null) this.#parts.stored.remove(partition);
-    if (this.#last?.partition === partition) this.#last.offset = offset;
-    else {
-      this.#last = { partition, offset };
-      this.#positions.set(identityOf(partition), this.#last);
-    }
   }
 
   #report(error: unknown): void {
@@ -195,7 +186,7 @@ class SourceRun {
       this.#writer.tolerance.skip(failure, undefined);
     } catch (refusal) {
       control.fail(refusal);
-      throw refusal;
+      throw refusal === interrupted ? error : refusal;
     }
   }
 
@@ -204,7 +195,7 @@ class SourceRun {
     const { control } = this.#scope;
     const { boundary } = this.#parts;
     if (boundary === 'connector' || control.isStopping) return;
-    this.#isCommitDue = this.#committing !== undefined || (boundary !== undefined && this.#isInPoll);
+    this.#isCommitDue = this.#committing !== undefined || (boundary !== undefined && this.#poll !== undefined);
     if (this.#isCommitDue) return;
     this.#committing = this.#commit()
       .catch((error) => control.fail(error))
@@ -244,10 +235,8 @@ class SourceRun {
   async #commitNow(): Promise<void> {
     const { host, environment } = this.#scope;
     const { producer, stored, boundary } = this.#parts;
-    const positions = [...this.#positions.values()];
+    const positions = this.#positions.take(boundary === undefined ? (this.#poll?.rest ?? []) : []);
     const offsets = positions.map((position) => stored.toStored(position));
-    this.#positions = new Map();
-    this.#last = undefined;
     if (boundary === undefined) {
       const flush = (): Promise<void> => producer.flush();
       const isReplaced = (await (this.#guard?.flush(flush) ?? flush())) === false;
@@ -266,10 +255,13 @@ class SourceRun {
       this.#writer.endTransaction(true);
     }
     this.#scope.count(counter.commits);
-    const isNew = ({ partition, offset }: Noted): boolean => !isDeepStrictEqual(offset, { ...stored.get(partition) });
-    if (positions.some(isNew)) this.#scope.count(counter.advances);
-    for (const { partition, offset } of positions) {
-      if (offset !== null) for (const listener of this.#listeners) await listener({ partition, offset });
+    if (positions.some(({ partition, offset }) => !isSame(offset, { ...stored.get(partition) })))
+      this.#scope.count(counter.advances);
+    for (const { given, partition, offset } of positions) {
+      if (offset === null) continue;
+      // The store keeps these objects.
+      for (const listener of this.#listeners)
+        await listener({ partition: isSame(given, partition) ? given : { ...partition }, offset: { ...offset } });
     }
   }
 }

@@ -17,6 +17,7 @@ import { messageOf } from '../plugins/secrets.ts';
 import { isTopicName, topicNameProblem } from '../plugins/topic-settings.ts';
 import type { Announcer } from '../repairs/announcer.ts';
 import { interrupted } from './control.ts';
+import { copyOf, copyOfRecord } from './own-copies.ts';
 import { type EncodedRecord, isPromise, noHeaders, type Pipeline, type Stage, StageFailure } from './pipeline.ts';
 import { counter, FinalError, type TaskScope } from './task.ts';
 import { Tolerance } from './tolerance.ts';
@@ -75,14 +76,28 @@ export class SourceWriter {
     this.#scope.count(counter.read);
     const result = this.tolerance.attempt(this.#encode, record);
     if (isPromise(result) || result instanceof StageFailure || !this.#canSend(result)) {
-      return this.#writeSlowly(result, record, item.onWritten);
+      // The source may change its objects while the record waits for a retry or for its topic.
+      Object.assign(record, copyOfRecord(record));
+      return this.#writeSlowly(copyOf(result) as typeof result, record, item.onWritten);
     }
     return this.#send(result, item.onWritten);
   }
 
   /** Calls `onWritten` for the records of a transaction that has ended. */
   endTransaction(isCommitted: boolean): void {
-    for (const [notice, written] of this.#notices?.splice(0) ?? []) notice(isCommitted ? written : undefined);
+    for (const [notice, written] of this.#notices?.splice(0) ?? [])
+      this.#notify(notice, isCommitted ? written : undefined);
+  }
+
+  /** An error of `onWritten` fails the task, but only after the other records have had their calls. */
+  #notify(notice: Notice, written: TopicOffset | undefined): void {
+    const fail = (error: unknown): void => this.#scope.control.fail(error);
+    try {
+      const result: unknown = notice(written);
+      if (isPromise(result)) result.catch(fail);
+    } catch (error) {
+      fail(error);
+    }
   }
 
   #defaultTopic(): string {
@@ -197,16 +212,12 @@ export class SourceWriter {
     let pending = count;
     const finish = (written: RecordMetadata | undefined): void => {
       if (this.#notices !== undefined) this.#notices.push([notice, written]);
-      else notice(written);
+      else this.#notify(notice, written);
     };
     if (count === 0) finish(undefined);
     return (error, written) => {
       this.#onSent(error, written);
-      try {
-        if (--pending === 0 && !this.hasLostRecord) finish(written);
-      } catch (failure) {
-        this.#scope.control.fail(failure);
-      }
+      if (--pending === 0 && !this.hasLostRecord) finish(written);
     };
   }
 }

@@ -3,6 +3,7 @@ import { backoffMs } from '@naru/runtime';
 import type { Awaitable } from '../api/connector.ts';
 import type { ConnectRecord, TopicOffset } from '../api/record.ts';
 import { messageOf } from '../plugins/secrets.ts';
+import { interrupted } from './control.ts';
 import { isPromise, StageFailure } from './pipeline.ts';
 import { counter, firstRetryMs, isRetriable, RecordFailure, type TaskScope } from './task.ts';
 
@@ -34,8 +35,10 @@ export class Tolerance {
 
   /** Counts and logs a failed record if it may be skipped. Throws otherwise. */
   skip({ at, error }: StageFailure, subject: Subject): void {
-    const { plan, log } = this.#scope;
+    const { plan, log, control } = this.#scope;
     const { errors } = plan;
+    // The shutdown may have caused the failure, so the record is read again. It cannot cause a broker's refusal.
+    if (control.isStopping && at.stage !== 'KAFKA_PRODUCE') throw interrupted;
     // A converter that is refused by its registry would otherwise skip every valid record.
     if (at.stage.endsWith('CONVERTER') && error instanceof Error && error.name === 'ConnectError') throw error;
     // Neither is an outage the fault of the record at which `errors.retry.timeout` has elapsed.

@@ -34,6 +34,7 @@ const urlsOf = (config: Config): string[] =>
 
 /** Writes rolled files to HDFS through its REST API. */
 export const HdfsSink: SinkConnector = sink({
+  defaults: { 'flush.keeps.records': 'true' },
   config: settings,
   validate(config) {
     const [key, urls, errors] = [urlKeyOf(config), urlsOf(config), validateRolling(config)];

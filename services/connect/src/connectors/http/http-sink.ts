@@ -53,6 +53,8 @@ interface Entry {
 }
 
 class HttpSinkTask implements SinkTask {
+  /** One request for each call lets the worker commit and stop between any two of them. */
+  readonly recordsPerPut: number;
   readonly #context: Context;
   readonly #endpoint: Endpoint;
   /** The statuses that blame the records instead of the configuration or the server. */
@@ -63,18 +65,17 @@ class HttpSinkTask implements SinkTask {
   constructor(context: Context) {
     this.#context = context;
     this.#endpoint = new Endpoint(context);
+    this.recordsPerPut = context.config['http.body.format'] === 'single' ? 1 : context.config['batch.size'];
     const ofKey = placeholdersOf(context.config['http.url']).includes('key') ? [404, 410, 414] : [];
     this.#refusals = context.config['http.record.error.statuses']?.map(Number) ?? [400, 409, 413, 422, ...ofKey];
   }
 
   async put(records: readonly SinkRecord[]): Promise<void> {
-    const { config } = this.#context;
-    const size = config['http.body.format'] === 'single' ? 1 : config['batch.size'];
     const batch: Entry[] = [];
     for (const record of records) {
       const entry = this.#done.has(record) ? undefined : this.#entryOf(record);
       if (entry === undefined) continue;
-      if (batch.length === size || batch[0]?.url !== entry.url) await this.#send(batch.splice(0));
+      if (batch.length === this.recordsPerPut || batch[0]?.url !== entry.url) await this.#send(batch.splice(0));
       batch.push(entry);
     }
     await this.#send(batch);

@@ -1,0 +1,68 @@
+import type { SourceFields, SourceRecord } from '../api/record.ts';
+import { type ConnectorOffset, identityOf } from './store.ts';
+
+type Offset = ConnectorOffset['offset'];
+
+interface Noted {
+  /** The source's own object, by which its listeners may recognize the partition. */
+  readonly given: SourceFields;
+  readonly partition: SourceFields;
+  offset?: Offset | undefined;
+  /** The last offset that differs from `offset`. */
+  before?: Offset | undefined;
+}
+
+/** Copies of the positions that a source has yielded since its last commit. The source may reuse its objects. */
+export class YieldedPositions {
+  #noted = new Map<string, Noted>();
+  /** Spares the lookup for consecutive records of a partition. */
+  #last: Noted | undefined;
+
+  get isEmpty(): boolean {
+    return this.#last === undefined;
+  }
+
+  /** Returns whether the offset is a new one. */
+  note({ partition, offset }: ConnectorOffset): boolean {
+    let noted = this.#last;
+    if (noted === undefined || !isSame(noted.partition, partition)) {
+      const key = identityOf(partition);
+      noted = this.#noted.get(key) ?? { given: partition, partition: { ...partition }, offset: undefined };
+      this.#noted.set(key, noted);
+      this.#last = noted;
+    }
+    if (isSame(noted.offset, offset)) return false;
+    noted.before = noted.offset;
+    noted.offset = offset && { ...offset };
+    return true;
+  }
+
+  /** Whether one of the items is a record with the offset that was noted last for its partition. */
+  isSharedWith(items: readonly unknown[]): boolean {
+    return [...this.#noted.values()].some((noted) => isAmong(items, noted.partition, noted.offset));
+  }
+
+  /** Removes the positions. An offset that an unwritten record has too, such as a page's cursor, is not reached. */
+  take(unwritten: readonly unknown[]): (ConnectorOffset & Pick<Noted, 'given'>)[] {
+    const all = [...this.#noted.values()];
+    this.#noted = new Map();
+    this.#last = undefined;
+    return all.flatMap(({ given, partition, offset: latest, before }) => {
+      const offset = [latest, before].find((one) => !isAmong(unwritten, partition, one));
+      return offset === undefined ? [] : [{ given, partition, offset }];
+    });
+  }
+}
+
+function isAmong(items: readonly unknown[], partition: SourceFields, offset: Offset | undefined): boolean {
+  return (items as (SourceRecord | undefined)[]).some(
+    (item) => item?.value !== undefined && isSame(item.offset, offset) && isSame(item.partition, partition),
+  );
+}
+
+export function isSame(a: Offset | undefined, b: Offset | undefined): boolean {
+  if (!a || !b) return a === b;
+  for (const key in a) if (a[key] !== b[key]) return false;
+  for (const key in b) if (a[key] !== b[key]) return false;
+  return true;
+}
