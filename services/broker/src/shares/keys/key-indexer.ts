@@ -13,6 +13,8 @@ const jobsPerTurnMin = 128;
 /** A batch takes as long as this many of its jobs. */
 const batchJobs = 4;
 const taskBytesMax = 262_144;
+/** A slow member would never receive a job if its keys were dropped before each of its requests. */
+const unusedSweepsMax = 30;
 
 export interface KeyIndexerOptions {
   readonly workers: Workers;
@@ -27,7 +29,7 @@ interface Chunk extends RecordKeys {
   firstOffset: number;
   position: number;
   readonly leaderEpoch: number;
-  isUsed: boolean;
+  sweepsLeft: number;
 }
 
 const noRecords = (lastOffset: number): RecordKeys => ({ offsets: [], hashes: [], lastOffset });
@@ -61,9 +63,9 @@ export class KeyIndexer {
     this.#jobsLeft = Math.min(jobsPerTurnMax, jobsPerTurnMin + indexedCount);
   }
 
-  /** Drops keys that were not used since the previous call, and ends the pause after a failure. */
+  /** Drops keys that are no longer used, and ends the pause after a failure. */
   sweep(): void {
-    if (this.#chunk?.isUsed) this.#chunk.isUsed = false;
+    if (this.#chunk?.sweepsLeft) this.#chunk.sweepsLeft--;
     else this.#chunk = undefined;
     if (this.#thread === 'failed') this.#thread = 'idle';
   }
@@ -89,7 +91,7 @@ export class KeyIndexer {
       const { offsets, hashes } = chunk;
       while (chunk.position < offsets.length && (offsets[chunk.position] as number) < offset) chunk.position++;
       chunk.firstOffset = offset;
-      chunk.isUsed = true;
+      chunk.sweepsLeft = 1;
       state.lastBatchEpoch = Math.max(state.lastBatchEpoch, chunk.leaderEpoch);
       const next = offsets[chunk.position];
       const hash = next === undefined ? chunk.remainingHash : next === offset ? hashes[chunk.position] : undefined;
@@ -146,7 +148,7 @@ export class KeyIndexer {
   }
 
   #keep(firstOffset: number, leaderEpoch: number, keys: RecordKeys): Chunk {
-    this.#chunk = { ...keys, firstOffset, leaderEpoch, position: 0, isUsed: true };
+    this.#chunk = { ...keys, firstOffset, leaderEpoch, position: 0, sweepsLeft: unusedSweepsMax };
     return this.#chunk;
   }
 }
