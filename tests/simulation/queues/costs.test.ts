@@ -63,6 +63,10 @@ test.each<[string, (queue: ShapedQueue) => unknown]>([
     ({ cluster }) => cluster.brokerIds.map((id) => cluster.sim.network.setDelay('client', `b${id}`, slowly)),
   ],
   ['the coordinator is far away', ({ cluster }) => cluster.sim.network.setDelay('b1', 'b2', slowly)],
+  [
+    'both the worker and the coordinator are far away',
+    ({ cluster }) => ['client', 'b1'].map((name) => cluster.sim.network.setDelay(name, 'b2', slowly)),
+  ],
 ])('ordered jobs continue while %s', async (_, slowDown) => {
   const brokerConfig = { ...onDisk, 'offsets.topic.replication.factor': 1, 'session.timeout.ms': 60_000 };
   const shape = { jobs: 48, partitions: 4, brokers: 2, replicas: 1, brokerConfig, compressionType: 'gzip' } as const;
@@ -70,13 +74,42 @@ test.each<[string, (queue: ShapedQueue) => unknown]>([
   expect((await queue.run({ ...ordered, jobMs: 1_000 }, () => slowDown(queue))).ms).toBeLessThan(5_000);
 });
 
-test('a leader that is far from the coordinator does not hold up the jobs of other leaders', async () => {
+/** One of the two leaders is the group's coordinator, and every job has its own key. */
+function twoLeaders(jobs: number, partitions: number): Promise<ShapedQueue> {
   const brokerConfig = { 'offsets.topic.replication.factor': 1, 'session.timeout.ms': 60_000 };
-  const shape = { jobs: 3_000, valueBytes: 0, partitions: 30, brokers: 2, replicas: 1, brokerConfig };
-  const queue = await ShapedQueue.create({ ...shape, keyOf: (index) => index });
-  const slowDown = (): void => queue.cluster.sim.network.setDelay('b1', 'b2', { minMs: 400, meanMs: 401 });
+  const shape = { jobs, valueBytes: 0, partitions, brokers: 2, replicas: 1, brokerConfig };
+  return ShapedQueue.create({ ...shape, keyOf: (index) => index });
+}
+
+function separate({ cluster }: ShapedQueue, delayMs: number): void {
+  cluster.sim.network.setDelay('b1', 'b2', { minMs: delayMs, meanMs: delayMs + 1 });
+}
+
+test('a leader that is far from the coordinator does not hold up the jobs of other leaders', async () => {
+  const queue = await twoLeaders(3_000, 30);
   // Ten handlers need 2 ms for each job.
-  expect((await queue.run({ ...ordered, jobMs: 20, jobs: 1_500 }, slowDown)).ms).toBeLessThan(2.6);
+  expect((await queue.run({ ...ordered, jobMs: 20, jobs: 1_500 }, () => separate(queue, 400))).ms).toBeLessThan(2.6);
+});
+
+// The durations are those of release 0.8.0, which renewed the leases of all partitions.
+test.each([
+  { jobMs: 1, jobs: 900, durationsMs: { 0: 102, 50: 262, 200: 861, 400: 1_661, 700: 2_865 } },
+  { jobMs: 20, jobs: 900, durationsMs: { 200: 1_791, 400: 2_837, 700: 4_640 } },
+  { jobMs: 1_000, jobs: 150, durationsMs: { 50: 14_754, 400: 15_632, 700: 23_857 } },
+])('jobs of $jobMs ms do not wait for a distant coordinator in each partition', async (row) => {
+  const { jobMs, jobs, durationsMs } = row;
+  const queue = await twoLeaders(jobs, 30);
+  for (const [delayMs, durationMs] of Object.entries(durationsMs)) {
+    separate(queue, Number(delayMs));
+    const { ms } = await queue.run({ ...ordered, jobMs });
+    expect.soft(ms * jobs, `with a delay of ${delayMs} ms`).toBeLessThan(1.1 * durationMs + 50);
+  }
+});
+
+test('the calls to a distant coordinator follow the jobs and not the partitions', async () => {
+  const queue = await twoLeaders(600, 300);
+  separate(queue, 400);
+  expect((await queue.run({ ...ordered, jobMs: 1_000 })).writes).toBeLessThan(3.5);
 });
 
 test.each<[string, Shape]>([

@@ -173,6 +173,11 @@ export class SharePartition implements Watcher {
     return state.order === undefined || this.#options.clock.monotonicMs() < this.store.leasedUntilMs;
   }
 
+  /** Whether there may be jobs that only lack the lease. */
+  get needsLease(): boolean {
+    return !this.mayDeliver && !this.store.isFailing && this.hasRecords;
+  }
+
   /** Undefined until the state is loaded. */
   progress(): shares.ShareProgress | undefined {
     const { state, leaderEpoch, deadLetterProblem } = this;
@@ -218,7 +223,7 @@ export class SharePartition implements Watcher {
     const now = this.#now();
     const state = this.#advance(now);
     if (state === undefined) return [];
-    if (holder.ordersByKey) this.#requestOrder(state);
+    this.requestOrder(holder);
     if (this.#isBlocked(state, now.monotonicMs)) return [];
     this.#admitJobs(state, holder.caller);
     if (state.order) this.#prepareKeys(state, state.order, room);
@@ -246,9 +251,8 @@ export class SharePartition implements Watcher {
 
   /** Obtains the lease for jobs that the member is about to acquire. */
   leaseAhead(holder: Holder): void {
-    if (this.state === undefined || !this.hasRecords) return;
-    if (holder.ordersByKey) this.#requestOrder(this.state);
-    if (!this.mayDeliver) this.renewLease();
+    if (this.hasRecords) this.requestOrder(holder);
+    if (this.needsLease) this.renewLease();
   }
 
   /** See `ShareState.endHold`. */
@@ -260,7 +264,9 @@ export class SharePartition implements Watcher {
   }
 
   /** The request is stored before the first delivery, usually by the write that obtains the lease. */
-  #requestOrder(state: ShareState): void {
+  requestOrder(holder: Holder): void {
+    const { state } = this;
+    if (state === undefined || !holder.ordersByKey) return;
     const { order } = state;
     state.requestOrder(true, !state.hasChanges && !this.store.isBusy);
     if (state.order === order) return;

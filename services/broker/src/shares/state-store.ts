@@ -76,8 +76,9 @@ export class StateStore {
   /** The time in which no other leader delivers the jobs of limited keys. */
   leasedFromMs = 0;
   leasedUntilMs = 0;
+  /** How long the last call took, unless it met a single outage. */
+  lastCallMs = 0;
   #startedMs = 0;
-  #lastCallMs = 0;
   #hadFailures = false;
   readonly #leaseWaiters: ((hasSucceeded: boolean) => void)[] = [];
   readonly #options: StateStoreOptions;
@@ -225,9 +226,9 @@ export class StateStore {
         this.#phase = { name: 'idle' };
         this.#checkedMs = clock.monotonicMs();
         // The time that the previous call took is added, because a slow coordinator must not stop the deliveries.
-        this.leasedUntilMs = Math.min(this.#startedMs + this.#lastCallMs, this.#checkedMs) + leaseMs;
+        this.leasedUntilMs = Math.min(this.#startedMs + this.lastCallMs, this.#checkedMs) + leaseMs;
         // One outage says nothing about the next call, but a coordinator can be so slow that every call fails at first.
-        this.#lastCallMs = this.#failures > 0 && !this.#hadFailures ? 0 : this.#checkedMs - this.#startedMs;
+        this.lastCallMs = this.#failures > 0 && !this.#hadFailures ? 0 : this.#checkedMs - this.#startedMs;
         this.#hadFailures = this.#failures > 0;
         this.#failures = 0;
         this.problem = undefined;

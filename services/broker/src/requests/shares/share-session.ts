@@ -19,6 +19,7 @@ import { Access } from '../authorization/access.ts';
 import { need } from '../authorization/required-acls.ts';
 import type { ResponseShare } from '../limits/response-memory.ts';
 import { HeldDelivery, type Part } from './held-delivery.ts';
+import { LeaseLine } from './lease-line.ts';
 import { ReadyPartitions } from './ready-partitions.ts';
 
 export const groupNeeds = [need('read', 'group')];
@@ -113,6 +114,10 @@ export class ShareSession implements Receiver, Expiring {
   readonly #entries = new Map<string, Entry>();
   readonly #unknown = new Set<Entry>();
   readonly #ready = new ReadyPartitions<Entry>();
+  readonly #leaseLine = new LeaseLine<Entry>((entry) => {
+    this.#ready.add(entry, comesFirst(entry));
+    this.#serveSoon();
+  });
   #demand: Demand | undefined;
   /** The response to the demand, while it waits for leases. */
   #heldDelivery: HeldDelivery | undefined;
@@ -356,6 +361,7 @@ export class ShareSession implements Receiver, Expiring {
     const limits = { records: maxRecords, bytes, workBytes: workBytesMax, batchSize };
     const room = mayAcquire ? { ...limits, isEmpty: true, refusesSuspect, prefersNew } : undefined;
     const { parts, hasMore } = this.#collect(room);
+    this.#leaseLine.advance();
     if (parts.some(({ shared }) => shared?.mayDeliver === false)) this.#hold(parts, hasMore, share);
     else if (parts.length > 0 || hasMore || this.#slot === undefined) this.#respond(parts, hasMore);
   };
@@ -364,6 +370,7 @@ export class ShareSession implements Receiver, Expiring {
     const { clock } = this.#leader.options;
     this.#heldDelivery = new HeldDelivery(parts, share?.memory, (kept) => {
       this.#heldDelivery = undefined;
+      this.#leaseLine.callMs = parts.reduce((ms, { shared }) => Math.max(ms, shared?.store.lastCallMs ?? 0), 0);
       this.#sinceHold = { partsCount: 0, startMs: clock.monotonicMs() };
       if (kept.length > 0) this.#respond(kept, hasMore || kept.length < parts.length || this.#ready.size > 0);
       else this.#serveSoon();
@@ -422,6 +429,7 @@ export class ShareSession implements Receiver, Expiring {
   #examine(entry: Entry, room: Room | undefined, parts: Part[]): Rest {
     const { shared } = entry;
     const isChecked = shared !== undefined && entry.checkCall?.hasSucceeded === true;
+    if (isChecked && room && this.#awaitsLease(entry, shared)) return 'none';
     const [taken, rest = 'none'] = isChecked && room ? shared.acquire(this, room, this.#held.get(entry.key)) : [];
     const hasTaken = taken !== undefined && taken.acquired.length > 0;
     if (hasTaken) {
@@ -430,6 +438,7 @@ export class ShareSession implements Receiver, Expiring {
       const keyConcurrency = limit === Infinity ? undefined : limit;
       parts.push({ result: { ...this.resultOf(entry), records, acquired, keyConcurrency }, sizeBytes, shared });
     } else if (rest === 'more') return rest;
+    this.#leaseLine.delete(entry, hasTaken && shared?.mayDeliver);
     entry.isLoading = rest === 'loading';
     this.#ready.delete(entry);
     if (shared === undefined) return rest;
@@ -442,6 +451,16 @@ export class ShareSession implements Receiver, Expiring {
     if (hasTaken || rest === 'refused') this.#ready.add(entry);
     else if (reason) this.#ready.setAside(entry, reason, minBytes > 1 ? shared.availableBytes(minBytes) : 0);
     return rest;
+  }
+
+  #awaitsLease(entry: Entry, shared: SharePartition): boolean {
+    shared.requestOrder(this);
+    if (!this.#leaseLine.defers(entry, shared)) return false;
+    entry.isLoading = false;
+    this.#ready.delete(entry);
+    // The write of an acknowledgement also gives the lease.
+    shared.waiting.add(entry);
+    return true;
   }
 
   /** Why the member might not receive records that another member could acquire. */
@@ -493,6 +512,7 @@ export class ShareSession implements Receiver, Expiring {
   }
 
   #detach(entry: Entry): void {
+    this.#leaseLine.delete(entry);
     entry.shared?.unsubscribe(entry);
     entry.shared = undefined;
   }
