@@ -1,6 +1,6 @@
 import type { Runtime, Timers } from '@naru/runtime';
 
-/** How long the application's functions are called without a turn of the event loop, unless the caller asks for more. */
+/** How long the application's functions are called without a turn of the event loop, by default. */
 export const sliceMs = 4;
 const sliceMsMax = 100;
 /** A slice grows gradually, so that timers stay less than 20 ms late after a single stall. */
