@@ -1,41 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Client } from '@naru/client';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { type Connector, type Properties, RetriableError, sink, source } from '../../../services/connect/src/index.ts';
-import { startTestWorker } from '../../../services/connect/src/testing/test-worker.ts';
-import { slowFunction } from '../../harness/slow-function.ts';
-import { SimulatedCluster } from '../../simulation/simulated-cluster.ts';
-import { readValues } from '../read-topic.ts';
+import { RetriableError, sink, source } from '../../../services/connect/src/index.ts';
 import { numbers } from './fixture.ts';
+import { simulate } from './simulated-worker.ts';
 
 const minuteMs = 60_000;
 const outageMs = Number(process.env.NARU_OUTAGE_HOURS ?? 2) * 60 * minuteMs;
-
-/** Runs a connector with the topic `t` on a worker and a cluster in simulated time. */
-async function simulate(Test: Connector, settings: Properties = {}, values: readonly string[] = []) {
-  const cluster = await SimulatedCluster.start({
-    seed: 1,
-    brokers: 1,
-    coordinators: 1,
-    brokerConfig: { 'offsets.topic.num.partitions': 1 },
-  });
-  const { sim } = cluster;
-  const { runtime, slow, calls } = slowFunction(cluster.client.runtime, 2);
-  const client = new Client({ bootstrapServers: 'b1:9092', runtime, logger: false });
-  await cluster.createTopic('t', 1, 1);
-  await sim.complete(client.producer().sendMany(values.map((value) => ({ topic: 't', value }))));
-  const properties = {
-    'bootstrap.servers': 'b1:9092',
-    'offset.storage.topic': 'offsets',
-    'offset.storage.partitions': '1',
-  };
-  const worker = await startTestWorker({ runtime, properties, groupId: 'workers', connectors: { Test } });
-  onTestFinished(() => sim.complete(Promise.resolve(worker[Symbol.asyncDispose]())));
-  const topic = Test.type === 'sink' ? 'topics' : 'topic';
-  const task = await worker.start({ name: 'c', 'connector.class': 'Test', [topic]: 't', ...settings });
-  return { cluster, sim, worker, task, slow, calls, read: (name = 't') => sim.complete(readValues(client, name)) };
-}
 
 it.each([RetriableError, Error])('skips nothing while a target fails with %o for hours', async (Failure) => {
   const written: unknown[] = [];

@@ -3,11 +3,12 @@ import type * as client from '@naru/client';
 import { type Runtime, sleep } from '@naru/runtime';
 import { SeededRandom, type Simulation } from '@naru/runtime/simulated';
 import type * as streams from '@naru/streams';
+import type { Connect } from './programs/connect-tasks.ts';
 import { cellName, type Rule } from './rules.ts';
 import type { Stage } from './stage.ts';
 
 /** The code under test, which may come from another checkout. */
-export type Sdk = typeof client & Pick<typeof streams, 'Streams' | 'StreamsBuilder'>;
+export type Sdk = typeof client & Pick<typeof streams, 'Streams' | 'StreamsBuilder'> & { readonly connect: Connect };
 
 export const ignore = (): void => {};
 

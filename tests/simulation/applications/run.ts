@@ -4,9 +4,12 @@ import { pathToFileURL } from 'node:url';
 import { SimulationTimeout } from '@naru/runtime/simulated';
 import { onUncaught } from '../../../services/client/src/testing/uncaught-errors.ts';
 import { Program, type Sdk } from './program.ts';
+import { loadConnect } from './programs/connect-tasks.ts';
 import { consumerProgram } from './programs/consumers.ts';
 import { producerProgram } from './programs/producers.ts';
 import { scheduleProgram } from './programs/schedules.ts';
+import { sinkProgram } from './programs/sinks.ts';
+import { sourceProgram } from './programs/sources.ts';
 import { streamsProgram } from './programs/streams.ts';
 import { transactionProgram } from './programs/transactions.ts';
 import { workerProgram } from './programs/workers.ts';
@@ -24,6 +27,8 @@ const programs = {
   'exactly-once': (program) => consumerProgram(program, 'exactly once'),
   worker: workerProgram,
   streams: streamsProgram,
+  source: sourceProgram,
+  sink: sinkProgram,
 } satisfies Record<string, (program: Program) => Promise<void>>;
 
 export type Kind = keyof typeof programs;
@@ -34,7 +39,7 @@ export const kindOf = (seed: number): Kind => kinds[seed % kinds.length] as Kind
 export async function loadSdk(root = join(import.meta.dirname, '../../..')): Promise<Sdk> {
   const load = (name: string) => import(pathToFileURL(join(root, 'services', name, 'src/index.ts')).href);
   const { Streams, StreamsBuilder } = await load('streams');
-  return { ...(await load('client')), Streams, StreamsBuilder };
+  return { ...(await load('client')), Streams, StreamsBuilder, connect: await loadConnect(root) };
 }
 
 /** Runs the program of a seed on a new cluster. */

@@ -21,7 +21,7 @@ export class SinkCall {
 
   add(raw: ConsumerRecord, origin: Origin, decoded: readonly SinkRecord[]): void {
     this.#raws.push(raw);
-    this.#origins.push(origin);
+    this.#origins.push(this.#originals === undefined ? origin : origin.resetTo(raw));
     this.#originals?.push(decoded.map(copyOfRecord));
     for (const record of decoded) this.records.push(record);
   }

@@ -1,0 +1,183 @@
+// What the generated applications cannot check: default settings, and how often correct connectors repeat a record.
+import { describe, expect, it } from 'vitest';
+import {
+  type Properties,
+  RetriableError,
+  type SinkContext,
+  type SinkRecord,
+  type SinkTask,
+  type SourceDefinition,
+  sink,
+  source,
+} from '../../../services/connect/src/index.ts';
+import { numbers, offsetsOf } from './fixture.ts';
+import { simulate } from './simulated-worker.ts';
+
+const large = 'x'.repeat(1_100_000);
+const valuesOf = (records: readonly SinkRecord[]): unknown[] => records.map(({ value }) => value);
+
+async function simulateSink(count: number, start: (context: SinkContext<unknown>) => SinkTask, settings?: Properties) {
+  const run = await simulate(sink({ config: {}, start }), settings, numbers(count));
+  const config = { name: 'c', 'connector.class': 'Test', topics: 't' };
+  return { ...run, offsets: () => run.sim.complete(offsetsOf(run.worker, config)) };
+}
+
+describe('a slow sink', () => {
+  it('commits while it works, and receives each record once', async () => {
+    const written: unknown[] = [];
+    const { sim, task, offsets } = await simulateSink(600, ({ clock }) => ({
+      async put(records) {
+        for (const value of valuesOf(records)) await clock.sleep(650).then(() => written.push(value));
+      },
+    }));
+    await sim.runFor(50_000);
+    expect(written.length - Number((await offsets())[0])).toBeLessThanOrEqual(20);
+    await sim.runFor(350_000);
+    await sim.complete(task.stop());
+    expect([written, await offsets()]).toEqual([numbers(600), [600]]);
+  });
+
+  it('keeps its membership if it becomes slow within a large call', async () => {
+    const written: unknown[] = [];
+    const start = ({ clock }: SinkContext<unknown>): SinkTask => ({
+      async put(records) {
+        for (const { value } of records) if (written.push(value) > 50) await clock.sleep(65);
+      },
+    });
+    const { sim, worker } = await simulateSink(600, start, { 'consumer.override.max.poll.interval.ms': '10000' });
+    await sim.runFor(50_000);
+    expect(written).toEqual(numbers(600));
+    expect(worker.logs()).not.toContain('max.poll.interval.ms');
+  });
+
+  it('loses its membership if it hangs', async () => {
+    const start = ({ clock }: SinkContext<unknown>): SinkTask => ({
+      async put([first]) {
+        while (first?.value) await clock.sleep(1_000);
+      },
+    });
+    const { sim, worker } = await simulateSink(20, start, { 'consumer.override.max.poll.interval.ms': '10000' });
+    await sim.runFor(25_000);
+    expect(worker.logs()).toContain('max.poll.interval.ms');
+  });
+
+  it.each([
+    [1_100, 0],
+    [3_000, 0],
+    [1_100, 1_000],
+  ])('gets whole batches if each call takes %i ms from record %i on', async (fixedMs, from) => {
+    const sizes: number[] = [];
+    const { sim } = await simulateSink(5_000, ({ clock }) => ({
+      async put(records) {
+        sizes.push(records.length);
+        if (Number(records[0]?.value) >= from) await clock.sleep(fixedMs);
+      },
+    }));
+    await sim.runFor(20 * fixedMs);
+    expect(sizes.reduce((sum, size) => sum + size)).toBe(5_000);
+    // Ten calls are needed. The others find out that fewer records do not help.
+    expect(sizes.length).toBeLessThanOrEqual(10 + 6);
+  });
+
+  it('advances if it writes everything in flush', async () => {
+    const start = ({ clock }: SinkContext<unknown>): SinkTask => {
+      const buffer: unknown[] = [];
+      return {
+        put: (records) => void buffer.push(...valuesOf(records)),
+        flush: () => clock.sleep(200 * buffer.splice(0).length),
+      };
+    };
+    const { sim, offsets } = await simulateSink(60, start, { 'consumer.override.max.poll.interval.ms': '10000' });
+    await sim.runFor(150_000);
+    expect(await offsets()).toEqual([60]);
+  });
+});
+
+it('repeats put with the original content in the same objects', async () => {
+  const [written, seen] = [[] as unknown[], new WeakSet<object>()];
+  let failures = 0;
+  const start = (): SinkTask => ({
+    put(records) {
+      for (const record of (records as SinkRecord[]).splice(0)) {
+        Object.assign(record, { value: 100 * Number(record.value) });
+        if (record.value === 50_000 && failures++ === 0) throw new RetriableError('busy');
+        if (!seen.has(record)) written.push(record.value);
+        seen.add(record);
+      }
+    },
+  });
+  await (await simulateSink(1_000, start)).sim.runFor(5_000);
+  expect(written).toEqual(numbers(1_000).map((text) => 100 * Number(text)));
+});
+
+describe('after a transient failure of flush', () => {
+  it.each([
+    ['has emptied its buffer', 1, {}, 1],
+    ['has emptied its buffer', 9, {}, 1],
+    ['keeps its buffer', 3, {}, 1],
+    ['keeps its buffer', 9, {}, 2],
+    ['keeps its buffer', 9, { 'flush.keeps.records': 'true' }, 1],
+    ['fails once after each start', 0, {}, 2],
+  ])('a sink that %s loses nothing in %i failures with %o', async (habit, failures, settings, copies) => {
+    const written: unknown[] = [];
+    let left = failures;
+    const start = (): SinkTask => {
+      const buffer: unknown[] = [];
+      if (failures === 0) left = 1;
+      return {
+        put: (records) => void buffer.push(...valuesOf(records)),
+        flush() {
+          const taken = habit === 'has emptied its buffer' ? buffer.splice(0) : buffer;
+          if (taken.length > 0 && left-- > 0) throw new RetriableError('busy');
+          written.push(...taken.splice(0));
+        },
+      };
+    };
+    const { sim, task, offsets } = await simulateSink(10, start, settings);
+    await sim.runFor(110_000);
+    expect(written).toEqual(Array.from({ length: copies }, () => numbers(10)).flat());
+    expect([await offsets(), task.status()]).toEqual([[10], { state: 'RUNNING' }]);
+  });
+});
+
+it('fails a sink whose flush returns rows, without writing them again', async () => {
+  let written = 0;
+  const { sim, task } = await simulateSink(3, ({ requestCommit }) => ({
+    put: requestCommit,
+    flush: () => [{ id: ++written }] as never,
+  }));
+  await sim.runFor(5_000);
+  expect([task.status()?.state, written]).toEqual(['FAILED', 1]);
+  expect(task.status()?.trace).toContain('flush must return nothing, or an array of { topic, partition, offset }');
+});
+
+it('reports a put that returns an Observable', async () => {
+  const { sim, worker } = await simulateSink(3, () => ({ put: () => ({ subscribe() {} }) as never }));
+  await sim.runFor(5_000);
+  const { warnings } = await sim.complete(worker.worker.notes('c').read());
+  expect(warnings).toMatchObject([{ message: expect.stringContaining('lastValueFrom') }]);
+});
+
+describe('a source whose pages have one cursor', () => {
+  const partition = { feed: 1 };
+
+  it.each(['arrays', 'single records'])('reads a page of %s again after an invalid record', async (form) => {
+    let isValid = false;
+    const read: SourceDefinition['read'] = async function* ({ offsets }) {
+      for (let page = Number(offsets.get(partition)?.next ?? 0); page < 4; page++) {
+        const items = numbers(400)
+          .slice(100 * page, 100 * page + 100)
+          .map((value) => ({
+            partition,
+            offset: { next: page + 1 },
+            value: value === '250' && !isValid ? large : value,
+          }));
+        isValid ||= page === 2;
+        yield* form === 'arrays' ? [items] : items;
+      }
+    };
+    const { sim, read: values } = await simulate(source({ config: {}, read }));
+    await sim.runFor(5_000);
+    expect(await values()).toEqual([...numbers(250), ...numbers(400).slice(200)]);
+  });
+});
