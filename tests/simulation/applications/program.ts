@@ -3,7 +3,7 @@ import type * as client from '@naru/client';
 import { type Runtime, sleep } from '@naru/runtime';
 import { SeededRandom, type Simulation } from '@naru/runtime/simulated';
 import type * as streams from '@naru/streams';
-import type { Connect } from './programs/connect-tasks.ts';
+import type { Connect } from './connect-code.ts';
 import { cellName, type Rule } from './rules.ts';
 import type { Stage } from './stage.ts';
 

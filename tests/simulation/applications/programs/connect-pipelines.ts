@@ -1,4 +1,4 @@
-/** Careless converters and transforms. A value is `{ id, steps }`, where `steps` counts the transforms it has passed. */
+/** Careless converters and transforms. A value is `{ id, steps }`, where `steps` counts its transforms. */
 import type { ConnectRecord, Converter, Properties, Transform } from '../../../../services/connect/src/index.ts';
 import type { Behaviour } from '../callbacks.ts';
 import type { Life, Tasks } from './connect-tasks.ts';

@@ -1,38 +1,16 @@
 /** Runs the tasks of a connector as a worker does, and stops, pauses and restarts them. */
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import type { Logger } from '@naru/observability';
-import type * as api from '../../../../services/connect/src/index.ts';
-import type { openFileStore } from '../../../../services/connect/src/offsets/file-store.ts';
+import type { Properties } from '../../../../services/connect/src/index.ts';
 import type { OffsetStore } from '../../../../services/connect/src/offsets/store.ts';
-import type { TopicStore } from '../../../../services/connect/src/offsets/topic-store.ts';
-import type { runTask } from '../../../../services/connect/src/tasks/run-task.ts';
 import type { Supervisor } from '../../../../services/connect/src/tasks/supervisor.ts';
-import type { createEnvironment, Environment } from '../../../../services/connect/src/worker/environment.ts';
+import type { Environment } from '../../../../services/connect/src/worker/environment.ts';
 import { type Body, type CallbackOptions, careless, change } from '../callbacks.ts';
+import type { Connect } from '../connect-code.ts';
 import { ignore, type Program } from '../program.ts';
 import { bootstrapServers, session } from '../stage.ts';
 
-/** The parts of a worker. A whole one imports plugins while it runs, for which simulated time does not wait. */
-export type Connect = typeof api & {
-  readonly createEnvironment: typeof createEnvironment;
-  readonly openFileStore: typeof openFileStore;
-  readonly runTask: typeof runTask;
-  readonly Supervisor: typeof Supervisor;
-  readonly TopicStore: typeof TopicStore;
-} & Readonly<Record<`${string}Converter`, api.ConverterPlugin>>;
-
-const modules = [
-  ...['index', 'worker/environment', 'offsets/file-store', 'offsets/topic-store', 'tasks/run-task', 'tasks/supervisor'],
-  ...['converters/simple', 'converters/header', 'converters/json/converter'],
-];
 const shutdownMs = 3_000;
-export const pollIntervalMs = 3_000;
-
-export async function loadConnect(root: string): Promise<Connect> {
-  const load = (name: string) => import(pathToFileURL(join(root, 'services/connect/src', `${name}.ts`)).href);
-  return Object.assign({}, ...(await Promise.all(modules.map(load))));
-}
+const pollIntervalMs = 3_000;
 
 /** One task, from its start until the operator stops it. */
 export interface Life {
@@ -54,7 +32,7 @@ export class Tasks {
   readonly #running = new Map<number, { readonly supervisor: Supervisor; readonly life: Life }>();
   readonly #log: Logger;
   #environment!: Environment;
-  #config!: api.Properties;
+  #config!: Properties;
   #pluginsOf!: (life: Life) => Readonly<Record<string, unknown>>;
   #blockedMs = 0;
   #spoilsLeft = 3;
@@ -72,8 +50,8 @@ export class Tasks {
 
   /** `pluginsOf` returns the plugins of a task by their file names. */
   async configure(
-    settings: api.Properties,
-    config: api.Properties,
+    settings: Properties,
+    config: Properties,
     pluginsOf: (life: Life) => Readonly<Record<string, unknown>>,
   ): Promise<void> {
     const { program, connect } = this;
