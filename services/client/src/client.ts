@@ -23,6 +23,7 @@ import {
 } from './config.ts';
 import { BatchFetcher } from './consumer/batch-fetcher.ts';
 import { Consumer } from './consumer/consumer.ts';
+import type { ReadingOptions } from './consumer/consumer-options.ts';
 import { deadLetterWriter, shrinkingOversized } from './consumer/dead-letter.ts';
 import {
   type DeserializationErrorHandler,
@@ -72,7 +73,7 @@ export interface ProducerOptions<K, V> extends ProducerConfigInput {
 /**
  * A consumer's deserializers, assignors and settings. Settings have Kafka's names, written as `group.id` or `groupId`.
  */
-export interface ConsumerOptions<K, V> extends ConsumerConfigInput {
+export interface ConsumerOptions<K, V> extends ConsumerConfigInput, ReadingOptions {
   /** Deserializer of keys, instead of `key.deserializer`. Default: keys are returned as bytes. */
   readonly key?: AsyncDeserializer<K> | undefined;
   /** Deserializer of values, instead of `value.deserializer`. Default: values are returned as bytes. */
@@ -152,7 +153,10 @@ export class Client {
   consumer<K = Buffer, V = Buffer>(options?: ConsumerOptions<K, V>): Consumer<K, V>;
   consumer<K = Buffer, V = Buffer>(options: ConsumerOptions<K, V> = {}): Consumer<K, V> {
     mustBe(isObject(options), "consumer takes settings: { groupId: 'billing' }");
-    const { key, value, assignors, onDeserializationError, ...given } = options;
+    const { key, value, assignors, onDeserializationError, ...rest } = options;
+    const { acknowledgementMode, maxUnacknowledgedRecords, acknowledgementWarningMs, repeatUnfinished, ...given } =
+      rest;
+    const reading = { acknowledgementMode, maxUnacknowledgedRecords, acknowledgementWarningMs, repeatUnfinished };
     const settings = this.#used('consumer', given);
     const parsed = parseConsumerConfig(this.#settings, settings);
     this.#review.log('consumer', settings, this.#settings);
@@ -165,7 +169,7 @@ export class Client {
       return deadLetterWriter(letters, topic, (record) => deserializers.bytesOf(record));
     };
     const deserializers = this.#deserializers({ key, value }, config, onDeserializationError ?? 'fail');
-    const consumer = new Consumer<K, V>(cluster, config, { deserializers, assignors, deadLetterTo });
+    const consumer = new Consumer<K, V>(cluster, config, { deserializers, assignors, deadLetterTo, reading });
     return this.#opened(consumer, cluster);
   }
 

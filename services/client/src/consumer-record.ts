@@ -57,7 +57,10 @@ export interface ConsumerBatch<K = Buffer, V = Buffer> extends TopicPartition {
   readonly records: readonly ConsumerRecord<K, V>[];
   /** The end of the readable records, as of the fetch response that returned the last record. */
   readonly highWatermark: bigint;
-  /** Commits the offset after the batch, and after markers that follow it. Throws the errors of `commitSync`. */
+  /**
+   * Commits the offset after the batch, and after markers that follow it. With explicit acknowledgements, commits the
+   * partition up to its first unacknowledged record instead. Throws the errors of `commitSync`.
+   */
   commit(): Promise<void>;
 }
 
@@ -66,7 +69,7 @@ export interface PolledBatch<K = Buffer, V = Buffer> extends ConsumerBatch<K, V>
   /**
    * Returns the offset to commit when the batch is processed, for example with `sendOffsets`. It lies after the last
    * record and after the transaction markers and aborted records that follow it. If the application has sought back
-   * since it received the batch, the result is the new position.
+   * since it received the batch, the result is the new position. It never passes an unacknowledged record.
    */
   nextOffset(): OffsetToCommit & { readonly offset: bigint };
 }

@@ -47,6 +47,7 @@ export type {
   PartitionLag,
   PartitionOffset,
   PollOptions,
+  ReadingOptions,
 } from './consumer/consumer-options.ts';
 export type { DecodeLimits, DecodingPollOptions } from './consumer/decode-limits.ts';
 export type {

@@ -2,6 +2,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { CommittedOffset, OffsetToCommit } from '../committed-offset.ts';
 import { IllegalStateError } from '../errors.ts';
 import { partitionKey, type TopicPartition } from '../topic-partition.ts';
+import { type Acknowledgements, Unacknowledged } from './acknowledgements.ts';
 import { PartitionActivity } from './partition-activity.ts';
 import { PartitionState } from './partition-state.ts';
 import { followTopic } from './recreated-topics.ts';
@@ -18,6 +19,7 @@ export interface AssignedPartitionsParts<K, V> {
   readonly loadCommitted: () => void;
   /** Called when the assignment or a position has changed, so that a fetch may be needed. */
   readonly onChange: () => void;
+  readonly acknowledgements: Acknowledgements | undefined;
 }
 
 /** The partitions assigned to a consumer, with their positions. */
@@ -109,16 +111,14 @@ export class AssignedPartitions<K, V> {
 
   /** Called at each poll. A position that has moved is committed only if the application polls again. */
   markProcessed(): void {
+    // Acknowledgements do not depend on polls, and are evaluated for each commit.
+    if (this.#parts.acknowledgements !== undefined) return;
     for (const state of this.activity.moved) if (state.progress.open.size === 0) this.#mark(state);
   }
 
   /** Also covers partitions with open records, which costs a search of those records. */
   markAllProcessed(): void {
     for (const state of this.#states.values()) this.#mark(state);
-  }
-
-  markStarts(): void {
-    for (const state of this.#states.values()) if (state.progress.processed === undefined) this.#mark(state);
   }
 
   #mark(state: PartitionState<K, V>): void {
@@ -132,6 +132,7 @@ export class AssignedPartitions<K, V> {
    * aborted records, or to the result of the application's `seekToEnd`.
    */
   markSkipped(): void {
+    if (this.#parts.acknowledgements !== undefined) return;
     for (const state of this.activity.moved) {
       if (state.progress.open.size === 0 && (state.hasSkipped || state.isTouched)) this.#mark(state);
     }
@@ -151,11 +152,11 @@ export class AssignedPartitions<K, V> {
     return offsets;
   }
 
-  /** Returns, for every partition, the offset after the last delivered record. */
+  /** Returns, for every partition, the offset after the last delivered or acknowledged record. */
   positions(): OffsetToCommit[] {
     const known = [...this.#states.values()].filter((state) => state.hasPosition);
     // Callbacks of `commitAsync` receive these offsets, as numbers unless records are waiting.
-    return known.map(({ topic, partition, position, next }) => {
+    return known.map(({ topic, partition, position, committable: next }) => {
       return { topic, partition, ...next, offset: Number(next.offset) === position ? position : next.offset };
     });
   }
@@ -186,7 +187,10 @@ export class AssignedPartitions<K, V> {
       const { progress } = state;
       const mark = { offset: BigInt(state.committed), leaderEpoch: leaderEpoch ?? -1 };
       // A commit beyond the position may have been made before a seek, and says nothing about the records since.
-      if (state.committed <= state.position) for (const open of progress.open) open.onCommitted(mark);
+      if (state.committed <= state.position) {
+        for (const open of progress.open) open.onCommitted(mark);
+        progress.unacknowledged?.removeBetween(0, state.committed);
+      }
       if (progress.passed !== undefined && progress.passed < mark.offset) this.#warnOfPassed(state);
       // Committing an offset declares the records before it processed, so an automatic commit must not commit an
       // earlier offset.
@@ -201,7 +205,7 @@ export class AssignedPartitions<K, V> {
     this.#hasWarnedOfPassed = true;
     const message =
       'a commit has passed a record at which a loop was left by break or an error; to receive such records again, ' +
-      'pass { repeatUnfinished: true } to records() or batches()';
+      'pass { repeatUnfinished: true } to the consumer, records() or batches()';
     this.#cluster.logger.warn({ topic, partition, offset: String(progress.passed) }, message);
   }
 
@@ -249,6 +253,8 @@ export class AssignedPartitions<K, V> {
 
   #added(topic: string, partition: number, awaitCommitted: boolean): PartitionState<K, V> {
     const state = new PartitionState<K, V>(topic, partition, this.activity);
+    const { acknowledgements } = this.#parts;
+    state.progress.unacknowledged = acknowledgements && new Unacknowledged(acknowledgements, { topic, partition });
     this.activity.unfetched.add(state);
     if (awaitCommitted) state.isAwaitingCommitted = true;
     else this.#parts.begin(state);

@@ -33,6 +33,11 @@ export class BufferedRecords<K, V> {
     this.#parts = parts;
   }
 
+  /** Whether a partition that is not paused has fetched data. */
+  hasRecords(): boolean {
+    return [...this.#parts.readable].some((state) => this.#parts.gate.isOpen(state));
+  }
+
   /** Opens up to `max` records of up to `partitionsMax` partitions. Without a record, throws a partition's error. */
   take({ max, partitionsMax = Number.POSITIVE_INFINITY, budget, isSliced }: TakeLimits): OpenRecords<K, V>[] {
     const { gate, readable, runtime } = this.#parts;

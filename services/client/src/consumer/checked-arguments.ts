@@ -1,6 +1,9 @@
+import type { ConsumerConfig } from '../config.ts';
 import { ConfigError, IllegalStateError, InvalidTopicError } from '../errors.ts';
 import type { ClientLogger } from '../logger.ts';
-import { isObject } from '../usage.ts';
+import { isCount, isObject } from '../usage.ts';
+import type { AcknowledgementLimits } from './acknowledgements.ts';
+import type { ReadingOptions } from './consumer-options.ts';
 import type { RunOptions } from './record-runner.ts';
 
 /**
@@ -19,6 +22,31 @@ export function checkTopics(topics: readonly string[] | RegExp): void {
   if (invalid === undefined) return;
   const rule = "1 to 249 ASCII letters, digits, '.', '_' and '-'";
   throw new InvalidTopicError(`'${invalid}' is not a valid topic name: a name has ${rule}`, { topic: invalid });
+}
+
+/** Returns undefined without explicit acknowledgements. Throws `ConfigError` for an invalid option. */
+export function acknowledgementLimits(
+  options: ReadingOptions,
+  config: ConsumerConfig,
+): AcknowledgementLimits | undefined {
+  const { acknowledgementMode, maxUnacknowledgedRecords = 10_000, acknowledgementWarningMs = 30_000 } = options;
+  const isExplicit = acknowledgementMode === 'explicit';
+  const check = (name: keyof ReadingOptions, isValid: boolean, rule: string): void => {
+    if (!isValid && options[name] !== undefined)
+      throw new ConfigError(`'${name}' must be ${rule}, not ${options[name]}`);
+  };
+  check('acknowledgementMode', isExplicit || acknowledgementMode === 'implicit', "'implicit' or 'explicit'");
+  check('repeatUnfinished', typeof options.repeatUnfinished === 'boolean', 'true or false');
+  for (const name of ['maxUnacknowledgedRecords', 'acknowledgementWarningMs'] as const)
+    check(
+      name,
+      isExplicit && isCount(options[name]) && options[name] > 0,
+      "a positive integer with acknowledgementMode: 'explicit'",
+    );
+  const stallMs = config['max.poll.interval.ms'];
+  return isExplicit
+    ? { recordsMax: maxUnacknowledgedRecords, warningMs: acknowledgementWarningMs, stallMs }
+    : undefined;
 }
 
 export function checkPollTimeout(timeoutMs: number): void {

@@ -1,12 +1,11 @@
 import { reserveMs } from '../closing.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import type { ConsumerConfig } from '../config.ts';
 import { IllegalStateError } from '../errors.ts';
 import type { ConsumerGroup } from './groups/consumer-group.ts';
 import { until } from './groups/processed-commits.ts';
 
 export const closeTimeoutMs = 30_000;
-/** How long `close` waits for a loop to commit its current records. A later commit would be rejected. */
+/** How long `close` waits for a loop to commit or acknowledge its records. A later commit would be rejected. */
 const loopFinishMs = 5_000;
 
 /** The steps of closing that other parts of the consumer perform. */
@@ -14,8 +13,7 @@ export interface ClosingSteps {
   readonly group: () => ConsumerGroup | undefined;
   /** Ends the waiting poll and all loops. */
   readonly stopDelivery: () => void;
-  /** Resolves when the running loop has committed its current records or has requested more. */
-  readonly loopFinished: () => Promise<void>;
+  readonly loopCommitted: () => Promise<unknown> | undefined;
   readonly handlersFinished: () => Promise<void>;
   readonly abortHandlers: () => void;
   readonly stopFetching: () => void;
@@ -24,7 +22,6 @@ export interface ClosingSteps {
 /** Tracks whether a consumer is open, and closes its parts in order. */
 export class ConsumerLifecycle {
   readonly #cluster: Cluster;
-  readonly #config: ConsumerConfig;
   readonly #steps: ClosingSteps;
   /** Set by the client, which closes its workers before this consumer. True if the caller is a running job. */
   isInLastJob: (() => boolean) | undefined;
@@ -36,9 +33,8 @@ export class ConsumerLifecycle {
   #closed: Promise<void> | undefined;
   #expire: (() => void) | undefined;
 
-  constructor(cluster: Cluster, config: ConsumerConfig, steps: ClosingSteps) {
+  constructor(cluster: Cluster, steps: ClosingSteps) {
     this.#cluster = cluster;
-    this.#config = config;
     this.#steps = steps;
   }
 
@@ -85,13 +81,8 @@ export class ConsumerLifecycle {
     this.#isClosed = true;
     this.#steps.stopDelivery();
     const beganMs = cluster.nowMs();
-    if (group?.isSubscribed && !this.#config['enable.auto.commit']) {
-      await until(
-        cluster,
-        Promise.race([this.#steps.loopFinished(), expired]),
-        beganMs + Math.min(workMs, loopFinishMs),
-      );
-    }
+    const committed = this.#steps.loopCommitted();
+    if (committed) await until(cluster, Promise.race([committed, expired]), beganMs + Math.min(workMs, loopFinishMs));
     try {
       await (group?.close(beganMs + limitMs, expired) ?? this.#steps.handlersFinished());
     } finally {

@@ -15,7 +15,28 @@ export interface PollOptions {
 export interface LoopOptions extends PollOptions {
   /**
    * If a loop is left by `break` or an error, the next read returns its last record or batch again, unless it was
-   * committed. Default: false, which continues with the next record.
+   * committed. `false` continues with the next record. Default: the option of the consumer.
+   */
+  readonly repeatUnfinished?: boolean | undefined;
+}
+
+/** Options of a consumer that determine when its records count as processed. */
+export interface ReadingOptions {
+  /**
+   * With `explicit`, only records that were passed to `acknowledge` are committed, as a Node stream or RxJS requires.
+   * Default: `implicit`, with which a record counts when the next one is requested or its handler has resolved.
+   */
+  readonly acknowledgementMode?: 'implicit' | 'explicit' | undefined;
+  /**
+   * Reading waits while this many records are not acknowledged, and fails if that lasts for `max.poll.interval.ms`;
+   * default: 10,000.
+   */
+  readonly maxUnacknowledgedRecords?: number | undefined;
+  /** The time for which a record may be the oldest unacknowledged one before it is reported; default: 30 s. */
+  readonly acknowledgementWarningMs?: number | undefined;
+  /**
+   * The default for all loops. With explicit acknowledgements, the next read continues at the first unacknowledged
+   * record of each partition. Default: true with explicit acknowledgements, and otherwise false.
    */
   readonly repeatUnfinished?: boolean | undefined;
 }
@@ -56,6 +77,7 @@ export type CommitCallback = (error: KafkaError | undefined, offsets: readonly O
 
 /** The parts of a consumer that are not settings. */
 export interface ConsumerParts<K, V> {
+  readonly reading: ReadingOptions;
   readonly deserializers: GuardedDeserializers<K, V>;
   /** Custom assignors, which `partition.assignment.strategy` can name. */
   readonly assignors?: readonly GroupAssignor[] | undefined;

@@ -6,7 +6,7 @@ import type { TopicPartition } from '../topic-partition.ts';
 import { checkPartitions } from '../usage.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
 import type { ConsumerLifecycle } from './consumer-lifecycle.ts';
-import type { OffsetAtTime, PartitionLag, PartitionOffset, PollOptions } from './consumer-options.ts';
+import type { ConsumerParts, OffsetAtTime, PartitionLag, PartitionOffset, PollOptions } from './consumer-options.ts';
 import type { Fetcher } from './fetcher.ts';
 import type { ConsumerGroup } from './groups/consumer-group.ts';
 import {
@@ -20,7 +20,7 @@ import {
 import type { PartitionState } from './partition-state.ts';
 import type { DeliveryParts, RecordDelivery } from './record-delivery.ts';
 
-export interface PositionsParts<K, V> extends Omit<DeliveryParts<K, V>, 'deadLetterTo' | 'deserializers'> {
+export interface PositionsParts<K, V> extends Omit<DeliveryParts<K, V>, keyof ConsumerParts<K, V>> {
   readonly delivery: RecordDelivery<K, V>;
 }
 

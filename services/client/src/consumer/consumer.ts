@@ -8,8 +8,9 @@ import type { ConsumerRecord, PolledBatch } from '../consumer-record.ts';
 import { IllegalStateError, type KafkaError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { checkOptions, checkPartitions, checkTopic } from '../usage.ts';
+import { Acknowledgements } from './acknowledgements.ts';
 import { AssignedPartitions } from './assigned-partitions.ts';
-import { checkTopics } from './checked-arguments.ts';
+import { acknowledgementLimits, checkTopics } from './checked-arguments.ts';
 import { groupHostOf } from './consumer-host.ts';
 import { ConsumerLifecycle, closeTimeoutMs } from './consumer-lifecycle.ts';
 import type {
@@ -50,7 +51,7 @@ import {
  * buffered bytes batch by batch and advances the position.
  *
  * A record counts as processed when the application requests more records after receiving it. Automatic commits include
- * only processed records.
+ * only processed records. With `acknowledgementMode: 'explicit'`, only `acknowledge` marks a record as processed.
  */
 export class Consumer<K = Buffer, V = Buffer> {
   readonly #cluster: Cluster;
@@ -61,6 +62,7 @@ export class Consumer<K = Buffer, V = Buffer> {
   readonly #lifecycle: ConsumerLifecycle;
   readonly #delivery: RecordDelivery<K, V>;
   readonly #positions: ConsumerPositions<K, V>;
+  readonly #acknowledgements: Acknowledgements | undefined;
   readonly #notify: Notifier<KafkaError | undefined, readonly OffsetToCommit[]>;
 
   /** @internal Created by `Client.consumer`. */
@@ -70,6 +72,9 @@ export class Consumer<K = Buffer, V = Buffer> {
     this.#parts = parts;
     this.#notify = notifier(cluster.logger, () => cluster.nowMs(), 'the callback of commitAsync failed');
     const group = (): ConsumerGroup | undefined => this.#group;
+    const limits = acknowledgementLimits(parts.reading, config);
+    const acknowledgements = limits && new Acknowledgements(cluster, limits, () => this.#delivery.polling.wakeSoon());
+    this.#acknowledgements = acknowledgements;
     const fetcher = new Fetcher<K, V>(cluster, config, {
       deserializers: parts.deserializers,
       partitions: () => this.#partitions,
@@ -79,23 +84,37 @@ export class Consumer<K = Buffer, V = Buffer> {
       begin: (state, reason) => fetcher.begin(state, reason),
       drop: (state) => {
         state.progress.discard();
+        // The end of the close reports what remains.
+        if (!this.#lifecycle.isClosed) state.progress.unacknowledged?.removeBetween(0);
         this.#delivery.runs.runner?.forget(state);
       },
       loadCommitted: () => this.#group?.loadCommitted(),
       onChange: () => fetcher.wake(),
+      acknowledgements,
     });
-    this.#lifecycle = new ConsumerLifecycle(cluster, config, {
+    this.#lifecycle = new ConsumerLifecycle(cluster, {
       group,
       stopDelivery: () => this.#delivery.polling.wake(),
-      loopFinished: () => this.#delivery.progress.finished(),
+      loopCommitted: () => this.#delivery.loopCommitted(),
       handlersFinished: () => this.#delivery.runs.drain(this.assignment()),
       abortHandlers: () => {
         for (const state of this.#partitions.values()) this.#delivery.runs.runner?.forget(state);
       },
-      stopFetching: () => fetcher.close(),
+      stopFetching: () => {
+        fetcher.close();
+        acknowledgements?.close();
+      },
     });
     parts.deserializers.isClosing = () => this.isClosing;
-    const shared = { cluster, config, lifecycle: this.#lifecycle, partitions: this.#partitions, fetcher, group };
+    const shared = {
+      cluster,
+      config,
+      lifecycle: this.#lifecycle,
+      partitions: this.#partitions,
+      fetcher,
+      group,
+      acknowledgements,
+    };
     this.#delivery = new RecordDelivery({ ...shared, ...parts });
     this.#positions = new ConsumerPositions({ ...shared, delivery: this.#delivery });
     if (config['group.id'] === '') return;
@@ -236,7 +255,20 @@ export class Consumer<K = Buffer, V = Buffer> {
   }
 
   /**
-   * Commits these offsets, or the positions of all assigned partitions, which include all records returned so far.
+   * Marks records as processed, in any order. Requires `acknowledgementMode: 'explicit'`, and the objects that the
+   * consumer has returned, which may have been changed. Sends no request: the next commit includes the records.
+   *
+   * Returns false if a record was acknowledged before, or if the consumer no longer waits for it because of a
+   * revocation, a seek, a restarted loop or `close`.
+   */
+  acknowledge(records: ConsumerRecord<unknown, unknown> | readonly ConsumerRecord<unknown, unknown>[]): boolean {
+    if (this.#acknowledgements !== undefined) return this.#acknowledgements.acknowledge(records);
+    throw new IllegalStateError("acknowledge needs a consumer with acknowledgementMode: 'explicit'");
+  }
+
+  /**
+   * Commits these offsets, or the positions of all assigned partitions, which include all records returned so far. With
+   * explicit acknowledgements, each position ends at the first record that is not acknowledged.
    * Retriable errors are retried. Throws `CommitFailedError` when the partitions belong to other members,
    * `RebalanceInProgressError` when the group is rebalancing (poll, then commit again), `FencedInstanceIdError` or
    * `TimeoutError`.
@@ -358,7 +390,12 @@ export class Consumer<K = Buffer, V = Buffer> {
       reason: this.#cluster.problems.reason,
       ...{ memberId: '', generation: -1, coordinator: -1, sinceHeartbeatMs: undefined, error: undefined },
     };
-    return { ...health, reason: health.reason ?? this.#delivery.results.reason };
+    const reason = health.reason ?? this.#acknowledgements?.reason ?? this.#delivery.results.reason;
+    return {
+      ...health,
+      reason,
+      ...(this.#acknowledgements && { unacknowledgedRecords: this.#acknowledgements.count }),
+    };
   }
 
   /** Returns the first available offset of each partition, in the order of the request. */

@@ -111,11 +111,14 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
         try {
           if (typeof fields[part] === 'object') content[part] = await deserialized(kept && deserializer, raw, part);
         } catch (error) {
-          return undecodable({ ...fields, ...copyOfContent(original) }, part, error);
+          const failed = undecodable<K, V>({ ...fields, ...copyOfContent(original) }, part, error);
+          ReadRecord.setTicket(failed, ReadRecord.ticketOf(record));
+          return failed;
         }
       }
       const restored = Object.isFrozen(record) ? blankRecord() : record;
       ReadRecord.keep(restored, kept);
+      ReadRecord.setTicket(restored, ReadRecord.ticketOf(record));
       return Object.assign(restored, raw, content) as ConsumerRecord<K, V>;
     };
   }

@@ -91,7 +91,9 @@ export class ExactlyOnceRun<K, V> {
     const { config } = parts;
     const group = parts.group();
     if (group === undefined) throw new IllegalStateError("run with exactlyOnce needs a 'group.id'");
-    const wrong = problemOf(config, options);
+    const wrong = parts.acknowledgements
+      ? "commits the records of each transaction together: remove acknowledgementMode: 'explicit'"
+      : problemOf(config, options);
     if (wrong !== undefined) throw new ConfigError(`run with exactlyOnce ${wrong}`);
     this.#parts = parts;
     this.#options = options;

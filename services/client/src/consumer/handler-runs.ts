@@ -4,6 +4,7 @@ import { isObject, mustBe } from '../usage.ts';
 import { checkedRunOptions } from './checked-arguments.ts';
 import { ExactlyOnceRun } from './exactly-once-run.ts';
 import type { HandlerRunsParts } from './handler-runs-parts.ts';
+import { Loop } from './held-records.ts';
 import { busyPollMs, iterationPollMs } from './poll-loop.ts';
 import {
   type ExactlyOnceOptions,
@@ -46,7 +47,7 @@ export class HandlerRuns<K, V> {
       'exactlyOnce' in options && options.exactlyOnce !== undefined
         ? new ExactlyOnceRun<K, V>(this.#parts, options, handler, this)
         : undefined;
-    this.#parts.held.beginRead();
+    this.#parts.held.beginRead(new Loop('run'));
     this.isActive = true;
     this.isTransactional = inTransactions !== undefined;
     try {

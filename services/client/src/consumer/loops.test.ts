@@ -58,6 +58,19 @@ describe.each([
     }));
 
   test.each([
+    [{}, { repeatUnfinished: false }],
+    [{ repeatUnfinished: false }, {}],
+    [repeat, { repeatUnfinished: false }],
+  ])('continues behind it silently: %o, %o', (settings, options) =>
+    play(async (scene) => {
+      const consumer = scene.consumer(settings);
+      await fail(consumer, options);
+      expect([await rest(scene, consumer, options), scene.warnings]).toEqual([range(next, 20), []]);
+    }),
+  );
+
+  test.each([
+    [repeat, {}, {}],
     [{}, repeat, {}],
     [{}, {}, repeat],
     [{ enableAutoCommit: false }, repeat, repeat],

@@ -1,9 +1,10 @@
 import type { OffsetToCommit } from '../committed-offset.ts';
 import type { ConsumerRecord, PolledBatch } from '../consumer-record.ts';
+import { CommitFailedError } from '../errors.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
 import type { BatchesOptions, LoopOptions } from './consumer-options.ts';
 import type { DeliveryGate } from './delivery-gate.ts';
-import type { HeldRecords, Loop } from './held-records.ts';
+import { type HeldRecords, Loop } from './held-records.ts';
 import type { LoopProgress } from './loop-progress.ts';
 import type { PartitionState } from './partition-state.ts';
 import { iterationPollMs, type PollLoop } from './poll-loop.ts';
@@ -19,6 +20,7 @@ export interface LoopParts<K, V> {
   readonly max: number;
 }
 
+type Batches<K, V> = AsyncGenerator<PolledBatch<K, V>, void, undefined>;
 type Commit = (offsets: readonly OffsetToCommit[]) => Promise<void>;
 
 /** The loop over single records. It is not an async generator, which would cost two more promises per record. */
@@ -27,12 +29,11 @@ export class RecordIterator<K, V> implements AsyncIterableIterator<ConsumerRecor
   readonly #loop: Loop;
   readonly #signal: AbortSignal | undefined;
   #hasBegun = false;
-  #isLeft = false;
   #pending: Promise<IteratorResult<ConsumerRecord<K, V>>> | undefined;
 
   constructor(parts: LoopParts<K, V>, { signal, repeatUnfinished }: LoopOptions) {
     this.#parts = parts;
-    this.#loop = { repeatUnfinished, isByRecord: true };
+    this.#loop = new Loop('records', repeatUnfinished);
     this.#signal = signal;
   }
 
@@ -55,18 +56,22 @@ export class RecordIterator<K, V> implements AsyncIterableIterator<ConsumerRecor
     return this.#pending;
   }
 
-  /** A call of `next` that is still waiting ends without a record, because nobody would process that record. */
   async return(): Promise<IteratorResult<ConsumerRecord<K, V>>> {
-    this.#isLeft = true;
+    this.#parts.held.leave(this.#loop);
     this.#parts.progress.finish();
-    this.#parts.polling.wake();
     await this.#pending?.catch(() => {});
     return { done: true, value: undefined };
   }
 
+  async throw(error: unknown): Promise<IteratorResult<ConsumerRecord<K, V>>> {
+    this.#parts.held.fail(this.#loop);
+    await this.return();
+    throw error;
+  }
+
   get #isEnded(): boolean {
     const { held, isClosed } = this.#parts;
-    return this.#isLeft || isClosed() || (this.#hasBegun && held.loop !== this.#loop);
+    return this.#loop.isLeft || isClosed() || (this.#hasBegun && held.loop !== this.#loop);
   }
 
   #take(): ConsumerRecord<K, V> | undefined {
@@ -82,16 +87,18 @@ export class RecordIterator<K, V> implements AsyncIterableIterator<ConsumerRecor
   }
 
   async #wait(pause: Promise<void> | undefined): Promise<IteratorResult<ConsumerRecord<K, V>>> {
-    const { polling, held, max, isClosed } = this.#parts;
-    const isEnough = (): boolean => this.#isLeft;
+    const { held, max, isClosed } = this.#parts;
+    const isEnough = (): boolean => this.#loop.isLeft;
     const request = { timeoutMs: iterationPollMs, max, signal: this.#signal, isEnough, isSliced: true };
     try {
       if (pause !== undefined) await pause;
+      const displaced = this.#hasBegun ? undefined : held.displaceFor(this.#loop);
+      if (displaced !== undefined) this.#hasBegun = await displaced.then(() => held.beginRead(this.#loop));
       for (let isContinued = pause !== undefined; !this.#isEnded; isContinued = true) {
         request.signal?.throwIfAborted();
         const value = this.#take();
         if (value !== undefined) return { done: false, value };
-        await polling.poll({ ...request, isContinued }, held.open);
+        await held.poll(this.#loop, { ...request, isContinued });
       }
     } catch (error) {
       if (!isClosed()) throw error;
@@ -101,25 +108,43 @@ export class RecordIterator<K, V> implements AsyncIterableIterator<ConsumerRecor
 }
 
 /** The loop over batches. */
-export async function* batchesOf<K, V>(
-  { polling, gate, partitions, held, progress, isClosed, max }: LoopParts<K, V>,
-  { signal, includeEmpty, repeatUnfinished }: BatchesOptions,
+export function batchesOf<K, V>(parts: LoopParts<K, V>, options: BatchesOptions, commit: Commit): Batches<K, V> {
+  const loop = new Loop('batches', options.repeatUnfinished);
+  const batches = generateBatches(parts, options, loop, commit);
+  const [end, fail] = [batches.return.bind(batches), batches.throw.bind(batches)];
+  // A generator would queue these calls behind a call of `next` that waits for records.
+  batches.return = (value) => {
+    parts.held.leave(loop);
+    return end(value);
+  };
+  batches.throw = (error) => {
+    parts.held.fail(loop);
+    return fail(error);
+  };
+  return batches;
+}
+
+async function* generateBatches<K, V>(
+  { gate, partitions, held, progress, isClosed, max }: LoopParts<K, V>,
+  { signal, includeEmpty }: BatchesOptions,
+  loop: Loop,
   commit: Commit,
-): AsyncGenerator<PolledBatch<K, V>, void, undefined> {
-  const loop = { repeatUnfinished, isByRecord: false };
+): Batches<K, V> {
   const skipping = (): PartitionState<K, V> | undefined =>
     includeEmpty ? gate.skipping(partitions.values())[0] : undefined;
-  const isEnough = (): boolean => skipping() !== undefined;
+  const isEnough = (): boolean => loop.isLeft || skipping() !== undefined;
   const request = { timeoutMs: iterationPollMs, max, signal, partitionsMax: 1, isEnough };
-  for (let isContinued = false; !isClosed(); ) {
+  const displaced = held.displaceFor(loop);
+  if (displaced !== undefined) await displaced;
+  for (let isContinued = false; !isClosed() && !loop.isLeft; ) {
     held.beginRead(loop);
-    const [open] = await polling.poll({ ...request, isContinued }, held.open).catch((error: unknown) => {
+    const [open] = await held.poll(loop, { ...request, isContinued }).catch((error: unknown) => {
       if (!isClosed()) throw error;
       return [];
     });
     const state = open?.state ?? skipping();
     isContinued = true;
-    if (state === undefined || open?.stage === 'closed' || !gate.admits(state)) continue;
+    if (loop.isLeft || state === undefined || open?.stage === 'closed' || !gate.admits(state)) continue;
     isContinued = false;
     if (includeEmpty) state.onTaken(state.position);
     progress.isWorking = true;
@@ -141,6 +166,21 @@ function batchOf<K, V>(
     const isRewound = state.isAssigned && state.former === former && state.hasPosition && state.position < next.offset;
     return { topic, partition, ...(isRewound ? state.next : next) };
   };
-  const highWatermark = BigInt(state.highWatermark);
-  return { topic, partition, records, highWatermark, nextOffset, commit: () => commit([nextOffset()]) };
+  const batch = { topic, partition, records, highWatermark: BigInt(state.highWatermark) };
+  if (state.progress.unacknowledged === undefined)
+    return { ...batch, nextOffset, commit: () => commit([nextOffset()]) };
+  const acknowledged = (): ReturnType<PolledBatch['nextOffset']> => {
+    if (state.isAssigned && state.hasPosition && state.former === former)
+      return { topic, partition, ...state.committable };
+    throw new CommitFailedError(`${topic}-${partition} was revoked or reset after this batch was read`, {
+      topic,
+      partition,
+    });
+  };
+  return {
+    ...batch,
+    // The results of a later batch may belong to another transaction.
+    nextOffset: () => (acknowledged().offset < next.offset ? acknowledged() : { topic, partition, ...next }),
+    commit: async () => commit([acknowledged()]),
+  };
 }

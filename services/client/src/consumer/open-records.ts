@@ -1,5 +1,6 @@
 import { assert } from '@naru/runtime';
 import type { ConsumerRecord } from '../consumer-record.ts';
+import type { Ticket } from './acknowledgements.ts';
 import type { Mark, Open } from './partition-progress.ts';
 import type { PartitionState } from './partition-state.ts';
 
@@ -15,6 +16,7 @@ export class OpenRecords<K, V> implements Open<K, V> {
   #records: ConsumerRecord<K, V>[];
   #takenCount = 0;
   #lastTaken = -1n;
+  #lastTicket: Ticket | undefined;
 
   constructor(state: PartitionState<K, V>, records: ConsumerRecord<K, V>[]) {
     this.state = state;
@@ -37,6 +39,7 @@ export class OpenRecords<K, V> implements Open<K, V> {
     const record = this.#records[this.#takenCount++];
     assert(record !== undefined, 'only an open record reaches the application, and only once');
     this.#lastTaken = record.offset;
+    this.#lastTicket = this.state.progress.unacknowledged?.add(record);
     this.stage = stage;
     return record;
   }
@@ -44,6 +47,8 @@ export class OpenRecords<K, V> implements Open<K, V> {
   takeAll(): ConsumerRecord<K, V>[] {
     const records = this.allWaiting;
     if (records.length === 0) return records;
+    const { unacknowledged } = this.state.progress;
+    if (unacknowledged !== undefined) for (const record of records.slice(0, -1)) unacknowledged.add(record);
     this.#takenCount += records.length - 1;
     this.take('returned');
     this.#records = [];
@@ -53,6 +58,11 @@ export class OpenRecords<K, V> implements Open<K, V> {
   /** Marks the records that the application has received as done. */
   finish(): void {
     if (this.stage === 'returned' || this.stage === 'running') this.#continue();
+  }
+
+  /** Called when the record of a handler has a dead letter, or waits again. */
+  needsNoAcknowledgement(): void {
+    this.#lastTicket?.of.remove(this.#lastTicket);
   }
 
   /** A commit of the application declares the returned records before its offset done. */
@@ -65,6 +75,7 @@ export class OpenRecords<K, V> implements Open<K, V> {
   /** Lets the record of a failed handler wait again. */
   reopen(restored: ConsumerRecord<K, V>): void {
     assert(this.stage === 'running' && restored.offset === this.offset, 'only the record of a handler is reopened');
+    this.needsNoAcknowledgement();
     this.close();
     new OpenRecords(this.state, [restored]);
   }

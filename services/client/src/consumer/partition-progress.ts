@@ -1,4 +1,5 @@
 import type { ConsumerRecord } from '../consumer-record.ts';
+import type { Unacknowledged } from './acknowledgements.ts';
 
 /** An offset with the leader epoch that validates it, or -1. */
 export interface Mark {
@@ -22,6 +23,8 @@ export interface Open<K, V> extends Mark {
  */
 export class PartitionProgress<K, V> {
   readonly open = new Set<Open<K, V>>();
+  /** Set with explicit acknowledgements. They alone then decide about the records that the application has received. */
+  unacknowledged: Unacknowledged | undefined;
   /** The offset for automatic commits. */
   processed: Mark | undefined;
   /** The first record at which a loop was left, and behind which the application has continued to read. */
@@ -29,6 +32,10 @@ export class PartitionProgress<K, V> {
 
   /** Counts everything before the first open record, or before `position`, as processed. */
   advance(position: Mark): void {
+    if (this.unacknowledged !== undefined) {
+      this.processed = this.committable(position);
+      return;
+    }
     let first = position;
     for (const open of this.open) if (open.offset < first.offset) first = open;
     this.processed = { offset: first.offset, leaderEpoch: first.leaderEpoch };
@@ -42,6 +49,14 @@ export class PartitionProgress<K, V> {
       if (next !== undefined && next.offset < first.offset) first = next;
     }
     return { offset: first.offset, leaderEpoch: first.leaderEpoch };
+  }
+
+  /** Returns the offset for a commit of the application that names none. */
+  committable(position: Mark): Mark {
+    if (this.unacknowledged === undefined) return this.next(position);
+    let first = position;
+    for (const { waiting } of this.open) if (waiting !== undefined && waiting.offset < first.offset) first = waiting;
+    return this.unacknowledged.first(first);
   }
 
   /** Called when the position no longer follows the open records. They are neither delivered nor marked as done. */

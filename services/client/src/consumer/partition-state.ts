@@ -121,6 +121,11 @@ export class PartitionState<K, V> {
     return this.progress.next({ offset: BigInt(this.position), leaderEpoch: this.positionEpoch });
   }
 
+  /** Equal to `next`, unless an earlier record is not acknowledged. */
+  get committable(): Mark {
+    return this.progress.committable({ offset: BigInt(this.position), leaderEpoch: this.positionEpoch });
+  }
+
   /** Whether the position has moved over offsets that hold no record for the application. */
   get hasSkipped(): boolean {
     return this.hasPosition && this.position > this.skippedFrom;
@@ -202,6 +207,8 @@ export class PartitionState<K, V> {
     this.fetchEpoch = leaderEpoch;
     this.skippedFrom = Math.max(this.skippedFrom, offset);
     const { progress } = this;
+    // These records are delivered again. The earlier ones may still be in a queue of the application.
+    progress.unacknowledged?.removeBetween(offset);
     if (offset < (progress.processed?.offset ?? -1)) progress.advance({ offset: BigInt(offset), leaderEpoch });
     if (offset <= (progress.passed ?? -1)) progress.passed = undefined;
   }

@@ -4,6 +4,7 @@ import { channels } from '../diagnostics/channels.ts';
 import { announceReceived } from '../diagnostics/consumer-messages.ts';
 import { IllegalStateError, WakeupError } from '../errors.ts';
 import { EventLoopShare } from '../rules/event-loop-share.ts';
+import type { Acknowledgements } from './acknowledgements.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
 import type { BufferedRecords, TakeLimits } from './buffered-records.ts';
 import type { Fetcher } from './fetcher.ts';
@@ -26,6 +27,7 @@ export interface PollLoopParts<K, V> {
   readonly partitions: AssignedPartitions<K, V>;
   readonly buffered: BufferedRecords<K, V>;
   readonly fetcher: Fetcher<K, V>;
+  readonly acknowledgements: Acknowledgements | undefined;
   /** Throws when the consumer is closed. */
   readonly checkOpen: () => void;
 }
@@ -82,7 +84,7 @@ export class PollLoop<K, V> {
   /** Also adds the records to `held`, where the next read finds them even if the caller never continues. */
   async poll(request: PollRequest, held?: OpenRecords<K, V>[]): Promise<OpenRecords<K, V>[]> {
     const { signal, isEnough, budget } = request;
-    const { cluster, name, buffered, partitions } = this.#parts;
+    const { cluster, name, buffered, partitions, acknowledgements } = this.#parts;
     const group = this.#enter(request.isContinued ?? false);
     try {
       const beganMs = cluster.nowMs();
@@ -93,6 +95,7 @@ export class PollLoop<K, V> {
         // While the rebalance listener is running, the poll waits for it regardless of its own timeout.
         if (!group?.isBusy) {
           this.#checkBeforeRead(signal);
+          const checkMs = acknowledgements?.check(() => buffered.hasRecords()) ?? deadlineMs;
           const mayRead = group?.mayRead() ?? true;
           const records = mayRead ? this.#collect(request) : [];
           // The position may have passed transaction markers, which the next automatic commit must include.
@@ -109,7 +112,7 @@ export class PollLoop<K, V> {
           // A deserializer may have ended the poll, and nothing was waiting for its wakeup.
           this.#checkBeforeRead(signal);
           const isMore = mayRead && buffered.isInterrupted;
-          await this.arrival(isMore ? 0 : Math.min(deadlineMs, commitCheckMs), signal);
+          await this.arrival(isMore ? 0 : Math.min(deadlineMs, commitCheckMs, checkMs), signal);
         } else {
           await this.arrival(cluster.nowMs() + busyPollMs, undefined);
         }
@@ -163,8 +166,9 @@ export class PollLoop<K, V> {
   }
 
   #collect(limits: TakeLimits): OpenRecords<K, V>[] {
+    const room = this.#parts.acknowledgements?.room ?? limits.max;
     try {
-      return this.#parts.buffered.take(limits);
+      return this.#parts.buffered.take(room < limits.max ? { ...limits, max: room } : limits);
     } finally {
       this.#parts.fetcher.wake();
     }

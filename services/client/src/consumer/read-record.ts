@@ -17,6 +17,8 @@ export class ConsumerRecord implements Record {
   readonly leaderEpoch: number;
   /** A private field is hidden from the application, and costs much less than an entry in a `WeakMap`. */
   #original: Content | undefined;
+  /** Identifies the delivery if the consumer needs acknowledgements. */
+  #ticket: object | undefined;
 
   /** Returns the bytes that were kept before the record was deserialized. */
   static originalOf(record: object): Content | undefined {
@@ -25,6 +27,14 @@ export class ConsumerRecord implements Record {
 
   static keep(record: object, original: Content | undefined): void {
     if (#original in record) record.#original = original;
+  }
+
+  static ticketOf(record: object): object | undefined {
+    return #ticket in record ? record.#ticket : undefined;
+  }
+
+  static setTicket(record: object, ticket: object | undefined): void {
+    if (#ticket in record) record.#ticket = ticket;
   }
 
   constructor(

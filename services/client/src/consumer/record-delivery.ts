@@ -4,6 +4,7 @@ import type { OffsetToCommit } from '../committed-offset.ts';
 import type { ConsumerConfig } from '../config.ts';
 import type { ConsumerRecord, PolledBatch } from '../consumer-record.ts';
 import { ObservableResults } from '../rules/observable-results.ts';
+import type { Acknowledgements } from './acknowledgements.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
 import { BufferedRecords } from './buffered-records.ts';
 import { checkedMaxRecords, checkPollTimeout } from './checked-arguments.ts';
@@ -20,12 +21,13 @@ import { batchesOf, type LoopParts, RecordIterator } from './loops.ts';
 import type { OpenRecords } from './open-records.ts';
 import { PollLoop } from './poll-loop.ts';
 
-export interface DeliveryParts<K, V> extends Pick<ConsumerParts<K, V>, 'deadLetterTo' | 'deserializers'> {
+export interface DeliveryParts<K, V> extends Pick<ConsumerParts<K, V>, 'deadLetterTo' | 'deserializers' | 'reading'> {
   readonly cluster: Cluster;
   readonly config: ConsumerConfig;
   readonly lifecycle: ConsumerLifecycle;
   readonly partitions: AssignedPartitions<K, V>;
   readonly fetcher: Fetcher<K, V>;
+  readonly acknowledgements: Acknowledgements | undefined;
   readonly group: () => ConsumerGroup | undefined;
 }
 
@@ -38,7 +40,7 @@ export class RecordDelivery<K, V> {
   readonly #parts: DeliveryParts<K, V> & LoopParts<K, V>;
 
   constructor(parts: DeliveryParts<K, V>) {
-    const { cluster, config, lifecycle, partitions, fetcher, group } = parts;
+    const { cluster, config, lifecycle, partitions, fetcher, group, acknowledgements } = parts;
     const isClosed = (): boolean => lifecycle.isClosed;
     const gate = new DeliveryGate<K, V>({
       isLeaving: (partition) => group()?.isLeaving(partition) ?? false,
@@ -50,9 +52,14 @@ export class RecordDelivery<K, V> {
     const buffered = new BufferedRecords({ runtime: cluster.runtime, readable, gate, onDecoded });
     const name = { clientId: config['client.id'], groupId: config['group.id'] };
     const checkOpen = (): void => lifecycle.checkOpen();
-    this.polling = new PollLoop({ cluster, name, partitions, buffered, fetcher, group, checkOpen });
+    this.polling = new PollLoop({ cluster, name, partitions, buffered, fetcher, group, acknowledgements, checkOpen });
     const { polling, progress } = this;
-    const held = new HeldRecords<K, V>(config, () => !polling.isPolling && !isClosed());
+    const held = new HeldRecords<K, V>({
+      ...parts,
+      polling,
+      isClosed,
+      repeatUnfinished: parts.reading.repeatUnfinished,
+    });
     this.#parts = { ...parts, polling, gate, held, progress, isClosed, max: config['max.poll.records'] };
     this.results = new ObservableResults(cluster.logger, () => cluster.nowMs());
     this.runs = new HandlerRuns({ ...this.#parts, results: this.results });
@@ -80,10 +87,17 @@ export class RecordDelivery<K, V> {
     return batchesOf({ ...this.#parts, max }, options, commitSync);
   }
 
+  /** Resolves when the current loop has committed or acknowledged its records. Undefined if `close` need not wait. */
+  loopCommitted(): Promise<unknown> | undefined {
+    const { config, group, held, acknowledgements } = this.#parts;
+    const committed = group()?.isSubscribed && !config['enable.auto.commit'] ? this.progress.finished() : undefined;
+    const isFeeding = held.loop !== undefined && held.loop.kind !== 'run' && !held.loop.isLeft;
+    return acknowledgements && isFeeding ? Promise.all([committed, acknowledgements.none()]) : committed;
+  }
+
   /** Brings the processed offsets up to date. Loops over records and runs also make progress between two polls. */
   markProcessed(): void {
-    const { held, partitions } = this.#parts;
-    if (held.loop?.isByRecord || this.runs.isActive) partitions.markAllProcessed();
-    else if (held.loop !== undefined) partitions.markStarts();
+    const { held, partitions, acknowledgements } = this.#parts;
+    if (held.loop?.kind === 'records' || this.runs.isActive || acknowledgements) partitions.markAllProcessed();
   }
 }

@@ -375,8 +375,9 @@ export class RecordRunner<K, V> {
         if (signal.aborted || restore === undefined || (isLast && !this.#parts.deadLetter)) throw error;
         record = await restore();
         if (isLast) {
-          if (await this.#writeDeadLetter(record, error, work)) return true;
-          return this.#putBack(open, checked(await restore()));
+          if (!(await this.#writeDeadLetter(record, error, work))) return this.#putBack(open, checked(await restore()));
+          open.needsNoAcknowledgement();
+          return true;
         }
         this.#cluster.logger.warn({ err: error, ...placeOf(record), attempt }, 'handler failed, retrying');
         const firstMs = this.#options.retry?.backoffMs;

@@ -25,7 +25,7 @@ export class ObservableResults {
     if (this.#nowMs() < this.#loggedMs + logIntervalMs) return;
     this.#loggedMs = this.#nowMs();
     this.reason =
-      `${subject} returned an Observable, to which nobody subscribes, and its record counts as processed; ` +
+      `${subject} returned an Observable, to which nobody subscribes, so its work has probably not been done; ` +
       'await the result with lastValueFrom(observable, { defaultValue: undefined })';
     this.#logger.error({ records: this.#records }, this.reason);
   }

@@ -82,9 +82,11 @@ export interface ConsumerHealth {
   readonly error: KafkaError | undefined;
   /**
    * The problem that the consumer is retrying, such as unreachable brokers, a missing topic or a missing member. Also
-   * reports a handler that has returned an Observable. Undefined if there is no problem.
+   * reports a forgotten acknowledgement, and a handler that has returned an Observable. Undefined without a problem.
    */
   readonly reason: string | undefined;
+  /** Present with explicit acknowledgements: the number of records for which the consumer waits. */
+  readonly unacknowledgedRecords?: number;
 }
 
 /**
