@@ -43,6 +43,8 @@ export class Program {
   hasExpiredSends = false;
   hasActed = false;
   isClosing = false;
+  /** `close` was called in an earlier event, so even a record that was already on its way has arrived. */
+  wasClosing = false;
   /** A call of `close` has a time limit, or may wait for its own caller. This explains unfinished work. */
   isHurried = false;
   readonly #random: SeededRandom;

@@ -1,4 +1,6 @@
 import { type Admin, Client, type ConsumerRecord, type TopicPartition } from '@naru/client';
+import { sleep } from '@naru/runtime';
+import { setGroup } from '../../conformance/on-kafka/worker.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { BlockingProcess } from './blocking-process.ts';
 
@@ -55,6 +57,11 @@ export class Stage {
   async createTopics(...names: readonly string[]): Promise<void> {
     for (const name of names) this.#topics.add(name);
     await this.admin.createTopics(names.map((name) => ({ name, partitions: 2 }))).orThrow();
+  }
+
+  async startShareGroupAtBeginning(name: string): Promise<void> {
+    const pause = (ms: number): Promise<void> => sleep(this.cluster.client.runtime.timers, ms);
+    await setGroup({ client: this.observer, pause }, name, 'share.auto.offset.reset', 'earliest');
   }
 
   /** Returns the committed records of a topic, once its transactions have ended. */

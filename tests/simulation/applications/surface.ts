@@ -12,7 +12,10 @@ type Member = ESTree.ClassElement | ESTree.TSSignature;
  * parameters at any depth, such as `Consumer.run(attempts)`. Kafka's settings are not included.
  */
 export function surfaceOf(types: readonly string[]): string[] {
-  const files = globSync('**/*.ts', { cwd: sources, exclude: ['**/*.test.ts', 'testing', 'admin', 'config.ts'] });
+  const files = globSync('**/*.ts', {
+    cwd: sources,
+    exclude: ['**/*.test.ts', 'testing', 'admin', 'config.ts', 'consumer-record.ts'],
+  });
   const texts = files.map((file) => readFileSync(join(sources, file), 'utf8'));
 
   const membersOf = (name: string, keyword = 'interface'): [string, Member][] => {

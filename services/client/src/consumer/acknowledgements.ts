@@ -4,7 +4,7 @@ import type { ConsumerRecord } from '../consumer-record.ts';
 import { IllegalStateError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { mustBe } from '../usage.ts';
-import type { Mark } from './partition-progress.ts';
+import type { Mark, Unacknowledged } from './partition-progress.ts';
 import { ConsumerRecord as ReadRecord } from './read-record.ts';
 
 const checkIntervalMs = 1_000;
@@ -14,12 +14,25 @@ const logIntervalMs = 60_000;
  * One delivery of a record. The record refers to its ticket, because the application may change its fields. The ticket
  * does not refer to the record, which would keep a whole fetch response in memory.
  */
-export interface Ticket extends Mark {
-  readonly of: Unacknowledged;
+class Ticket implements Mark {
+  readonly offset: bigint;
+  readonly leaderEpoch: number;
+  readonly of: UnacknowledgedRecords;
+
+  constructor({ offset, leaderEpoch }: Mark, of: UnacknowledgedRecords) {
+    this.offset = offset;
+    this.leaderEpoch = leaderEpoch;
+    this.of = of;
+  }
+
+  /** Returns false if the consumer was not waiting for the record. */
+  settle(): boolean {
+    return this.of.remove(this);
+  }
 }
 
 /** The records of one partition that the application has received and not acknowledged. */
-export class Unacknowledged {
+export class UnacknowledgedRecords implements Unacknowledged {
   readonly consumer: Acknowledgements;
   readonly place: TopicPartition;
   readonly #tickets = new Set<Ticket>();
@@ -30,7 +43,7 @@ export class Unacknowledged {
   }
 
   add(record: ConsumerRecord<unknown, unknown>): Ticket {
-    const ticket = { offset: record.offset, leaderEpoch: record.leaderEpoch, of: this };
+    const ticket = new Ticket(record, this);
     ReadRecord.setTicket(record, ticket);
     this.#tickets.add(ticket);
     this.consumer.onAdded(ticket);
@@ -100,8 +113,8 @@ export class Acknowledgements {
   }
 
   acknowledge(given: object | readonly object[]): boolean {
-    if (!Array.isArray(given)) return this.#settle(this.#ticketOf(given));
-    return given.map((record) => this.#ticketOf(record)).filter((ticket) => !this.#settle(ticket)).length === 0;
+    if (!Array.isArray(given)) return this.#ticketOf(given).settle();
+    return given.map((record) => this.#ticketOf(record)).filter((ticket) => !ticket.settle()).length === 0;
   }
 
   onAdded(ticket: Ticket): void {
@@ -149,11 +162,7 @@ export class Acknowledgements {
     const [oldest] = this.#tickets;
     if (oldest === undefined) return;
     this.#warn(oldest, `the consumer has closed before ${nameOf(oldest)} was acknowledged; it will be read again`);
-    for (const ticket of this.#tickets) this.#settle(ticket);
-  }
-
-  #settle(ticket: Ticket): boolean {
-    return ticket.of.remove(ticket);
+    for (const ticket of this.#tickets) ticket.settle();
   }
 
   #ticketOf(record: unknown): Ticket {

@@ -2,7 +2,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { CommittedOffset, OffsetToCommit } from '../committed-offset.ts';
 import { IllegalStateError } from '../errors.ts';
 import { partitionKey, type TopicPartition } from '../topic-partition.ts';
-import { type Acknowledgements, Unacknowledged } from './acknowledgements.ts';
+import { type Acknowledgements, UnacknowledgedRecords } from './acknowledgements.ts';
 import { PartitionActivity } from './partition-activity.ts';
 import { PartitionState } from './partition-state.ts';
 import { followTopic } from './recreated-topics.ts';
@@ -254,7 +254,8 @@ export class AssignedPartitions<K, V> {
   #added(topic: string, partition: number, awaitCommitted: boolean): PartitionState<K, V> {
     const state = new PartitionState<K, V>(topic, partition, this.activity);
     const { acknowledgements } = this.#parts;
-    state.progress.unacknowledged = acknowledgements && new Unacknowledged(acknowledgements, { topic, partition });
+    state.progress.unacknowledged =
+      acknowledgements && new UnacknowledgedRecords(acknowledgements, { topic, partition });
     this.activity.unfetched.add(state);
     if (awaitCommitted) state.isAwaitingCommitted = true;
     else this.#parts.begin(state);

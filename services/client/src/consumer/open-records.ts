@@ -1,6 +1,5 @@
 import { assert } from '@naru/runtime';
 import type { ConsumerRecord } from '../consumer-record.ts';
-import type { Ticket } from './acknowledgements.ts';
 import type { Mark, Open } from './partition-progress.ts';
 import type { PartitionState } from './partition-state.ts';
 
@@ -16,7 +15,7 @@ export class OpenRecords<K, V> implements Open<K, V> {
   #records: ConsumerRecord<K, V>[];
   #takenCount = 0;
   #lastTaken = -1n;
-  #lastTicket: Ticket | undefined;
+  #lastTicket: { settle(): boolean } | undefined;
 
   constructor(state: PartitionState<K, V>, records: ConsumerRecord<K, V>[]) {
     this.state = state;
@@ -62,7 +61,7 @@ export class OpenRecords<K, V> implements Open<K, V> {
 
   /** Called when the record of a handler has a dead letter, or waits again. */
   needsNoAcknowledgement(): void {
-    this.#lastTicket?.of.remove(this.#lastTicket);
+    this.#lastTicket?.settle();
   }
 
   /** A commit of the application declares the returned records before its offset done. */

@@ -1,5 +1,4 @@
 import type { ConsumerRecord } from '../consumer-record.ts';
-import type { Unacknowledged } from './acknowledgements.ts';
 
 /** An offset with the leader epoch that validates it, or -1. */
 export interface Mark {
@@ -15,6 +14,13 @@ export interface Open<K, V> extends Mark {
   onCommitted(mark: Mark): void;
   removeWaiting(): ConsumerRecord<K, V>[];
   close(): void;
+}
+
+/** See `UnacknowledgedRecords`. */
+export interface Unacknowledged {
+  add(record: ConsumerRecord<unknown, unknown>): { settle(): boolean };
+  removeBetween(from: number, to?: number): void;
+  first(limit: Mark): Mark;
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { KafkaError } from '../errors.ts';
 import type { ProducerRecord } from '../producer-record.ts';
+import { EventLoopShare } from '../rules/event-loop-share.ts';
 import type { HeldSend, HeldSends } from './held-sends.ts';
 import type { SendCallback } from './send-callback.ts';
 import type { ListSender } from './send-many.ts';
@@ -30,6 +31,7 @@ class Write<K, V> {
  * The record is sent unless the promise of that call rejects.
  */
 export function recordStream<K, V>(producer: StreamSender<K, V>): WritableStream<ProducerRecord<K, V>> {
+  const eventLoop = EventLoopShare.of(producer.runtime);
   let failure: KafkaError | undefined;
   let aborting: AbortSignal;
   const onSettled: SendCallback = (error) => {
@@ -46,7 +48,7 @@ export function recordStream<K, V>(producer: StreamSender<K, V>): WritableStream
     },
     write: (chunk) => {
       // `pipeTo` has its own writer, which waits until the queue is empty.
-      if (!(chunk instanceof Write)) return send(chunk);
+      if (!(chunk instanceof Write)) return send(chunk) ?? eventLoop.turnIfDue();
       const { record, isTaken, held } = chunk;
       chunk.isTaken = true;
       if (!isTaken) return send(record as ProducerRecord<K, V>);

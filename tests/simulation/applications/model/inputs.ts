@@ -30,6 +30,8 @@ export interface Input {
   isSkipped?: boolean;
   /** The application's own code has failed for the record, which justifies a dead letter. */
   hasFailed?: boolean;
+  /** A handler has changed the record that it received. */
+  wasChanged?: boolean;
   /** A callback has replaced the value, so the model does not know it. */
   isReplaced?: boolean;
   /** A function of Streams has changed its argument, which shares its bytes and headers with the dead letter. */
@@ -46,6 +48,8 @@ export class Inputs {
   readonly keySerde: keyof typeof serdes;
   /** Whether the SDK may pass a failed record without telling the application, as with a dead letter topic. */
   passesFailures = false;
+  /** With explicit acknowledgements, a record may start before the earlier ones are done. */
+  isAcknowledged = false;
   readonly #program: Program;
   /** Transaction markers leave gaps between the offsets. */
   readonly #hasMarkers: boolean;
@@ -106,6 +110,7 @@ export class Inputs {
   checkOrder(input: Input, orderBy: 'partition' | 'key', together: readonly Input[] = []): void {
     const open = this.open()
       .filter(({ partition, offset }) => partition === input.partition && offset < input.offset)
+      .filter(({ wasDelivered }) => !(wasDelivered && this.isAcknowledged))
       .find((each) => !together.includes(each) && (orderBy === 'partition' || Object.is(each.key, input.key)));
     this.#program.check(open === undefined, 'records are processed in order', input.id, open);
   }

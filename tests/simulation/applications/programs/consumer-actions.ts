@@ -48,7 +48,7 @@ export function commits(program: Program, consumer: AnyConsumer, inputs: Inputs)
   const firstOpen = (): bigint => BigInt(ofFirst.find(({ isDone }) => !isDone)?.offset ?? 0);
   const drawOffsets = (): OffsetToCommit[] | undefined => {
     if (program.chance(0.5)) return [{ ...first(), offset: firstOpen(), metadata: '', leaderEpoch: 0 }];
-    finish(inputs.all.filter(({ wasDelivered }) => wasDelivered));
+    if (!inputs.isAcknowledged) finish(inputs.all.filter(({ wasDelivered }) => wasDelivered));
     return undefined;
   };
   const onCommit = resultCallback(program, 'commit callback');

@@ -1,22 +1,27 @@
-import type { ConsumerOptions, GroupAssignor, RebalanceListener } from '@naru/client';
+import type { Client, ConsumerOptions, GroupAssignor, RebalanceListener } from '@naru/client';
 import { careless, listener } from '../callbacks.ts';
 import { expectToSettle, watched } from '../calls.ts';
 import { Inputs, skip } from '../model/inputs.ts';
 import { ignore, type Program } from '../program.ts';
 import { groupId, partitionsOf, session } from '../stage.ts';
+import { Acknowledger } from './acknowledger.ts';
 import { commits, lookups, steering } from './consumer-actions.ts';
 import { deserializers, Handler } from './handlers.ts';
 import { close, shutDown, startClient } from './lifecycle.ts';
-import { Reader } from './reader.ts';
+import { type AnyConsumer, Reader, type Way } from './reader.ts';
+import { steadyConsumer } from './steady.ts';
 import { endTransactions, transactional } from './transactions.ts';
 import { producerSettings } from './writer.ts';
 
 type Options = ConsumerOptions<unknown, unknown>;
-type Way = 'records' | 'batches' | 'poll' | 'run';
+
+/** After its time limit, the close of a client waits this long for a worker. */
+const workerGraceMs = 2_000;
 
 export async function consumerProgram(program: Program, ways: readonly Way[] | 'exactly once'): Promise<void> {
   const { stage } = program;
   const isExact = ways === 'exactly once';
+  if (!isExact && program.chance(0.25)) return steadyConsumer(program, ways[0] as Way);
   const inputs = new Inputs(program);
   await stage.createTopics('in', 'other', isExact ? 'out' : 'dead');
   await inputs.write();
@@ -24,9 +29,14 @@ export async function consumerProgram(program: Program, ways: readonly Way[] | '
   stage.onCommit((offsets) => inputs.checkCommit(offsets));
 
   const client = startClient(program);
+  const hasWorker = program.chance(0.25);
+  if (hasWorker) await startJob(program, client);
   const group = groupSettings(program);
   const enableAutoCommit = !isExact && program.chance(0.8);
+  const reading = isExact ? {} : readingOptions(program);
+  inputs.isAcknowledged = reading.acknowledgementMode === 'explicit';
   const options: Options = {
+    ...reading,
     ...group,
     ...decoding(program, inputs),
     ...program.some({ maxPollRecords: 3, maxPartitionFetchBytes: 250, autoCommitIntervalMs: 50 }),
@@ -34,29 +44,31 @@ export async function consumerProgram(program: Program, ways: readonly Way[] | '
     enableAutoCommit,
   };
   const consumer = watched(program, 'Consumer', client.consumer(options));
-  const [isMember, onRebalance] = [program.chance(0.8), rebalanceListener(program)];
-  const attach = (): void =>
-    isMember ? consumer.subscribe(program.pick([['in'], /^in$/]), onRebalance) : consumer.assign(partitionsOf('in'));
-  attach();
-  const hasVisitor = isMember && program.chance(0.4);
-  if (hasVisitor) void visitGroup(program, group);
-  program.actions.push(() => lookups(program, consumer), ...steering(program, consumer, attach));
-  if (!isExact) program.actions.push(...commits(program, consumer, inputs));
-  for (let count = program.pick([0, 2, 6]); count > 0; count--)
-    void program.sleep(program.moment()).then(() => (program.isClosing ? undefined : program.act()));
+  const hasVisitor = steer(program, consumer, group, isExact ? [] : commits(program, consumer, inputs));
 
-  const reader = new Reader(program, consumer, inputs, new Handler(program, client));
+  if (hasWorker && program.chance(0.6)) expectToSettle(program, 'the early close', closeEarly(program, client, inputs));
+  const handler = new Handler(program, client);
+  handler.completesRecords = !inputs.isAcknowledged;
+  const acknowledger = inputs.isAcknowledged ? new Acknowledger(program, consumer) : undefined;
+  const reader = new Reader(program, consumer, {
+    inputs,
+    handler,
+    acknowledger,
+    repeatUnfinished: reading.repeatUnfinished,
+  });
   const runExactlyOnce = async (): Promise<void> => {
     await using producer = client.producer({ ...producerSettings(program), ...transactional });
     await reader.runExactlyOnce(producer);
   };
-  const reading = reader.restart(isExact ? [runExactlyOnce] : ways.map((way) => () => reader[way]()));
+  const reads = isExact ? [runExactlyOnce] : ways.map((way) => () => reader[way]());
+  if (acknowledger && ways.includes('records')) reads.push(() => reader.feed());
   expectToSettle(
     program,
     'the main function',
-    reading.then(() => (program.isClosing ? undefined : close(program, consumer))),
+    reader.restart(reads).then(() => (program.isClosing ? undefined : close(program, consumer))),
   );
-  await shutDown(program, [client, consumer], () => inputs.open().length === 0);
+  const isFinished = (): boolean => inputs.open().every((input) => acknowledger?.forgotten.has(input));
+  await shutDown(program, [client, consumer], isFinished, hasWorker ? workerGraceMs : 0);
 
   if (isExact) await endTransactions(program);
   const offsets = await stage.committed();
@@ -65,6 +77,43 @@ export async function consumerProgram(program: Program, ways: readonly Way[] | '
   if (isExact) await inputs.checkExactlyOnce(offsets);
   const isCalm = !(hasVisitor || program.hasActed || program.isDisturbed || program.isHurried);
   if (isCalm && enableAutoCommit && `${ways}` === 'run') inputs.checkAllCommitted(offsets);
+}
+
+/** Gives the consumer its partitions, and plans calls at any moment. Returns whether another member joins. */
+function steer(program: Program, consumer: AnyConsumer, group: Options, actions: (() => unknown)[]): boolean {
+  const [isMember, onRebalance] = [program.chance(0.8), rebalanceListener(program)];
+  const attach = (): void =>
+    isMember ? consumer.subscribe(program.pick([['in'], /^in$/]), onRebalance) : consumer.assign(partitionsOf('in'));
+  attach();
+  const hasVisitor = isMember && program.chance(0.4);
+  if (hasVisitor) void visitGroup(program, group);
+  program.actions.push(() => lookups(program, consumer), ...steering(program, consumer, attach), ...actions);
+  for (let count = program.pick([0, 2, 6]); count > 0; count--)
+    void program.sleep(program.moment()).then(() => (program.isClosing ? undefined : program.act()));
+  return hasVisitor;
+}
+
+function readingOptions(program: Program): Options {
+  // The SDKs of earlier releases have none of these options.
+  if (!('acknowledge' in program.sdk.Consumer.prototype)) return {};
+  if (program.chance(0.65)) return program.some({ repeatUnfinished: true }, 0.25);
+  const limits = { maxUnacknowledgedRecords: program.pick([3, 8]), acknowledgementWarningMs: 500 };
+  return { acknowledgementMode: 'explicit', ...program.some(limits) };
+}
+
+/** The client closes this worker before its consumer, and the job delays that. */
+async function startJob(program: Program, client: Client): Promise<void> {
+  await program.stage.startShareGroupAtBeginning('jobs');
+  const worker = client.worker({ groupId: 'jobs', topics: ['in'] }, async () => {
+    await program.until(() => program.isClosing);
+    await program.sleep(300);
+  });
+  await program.until(() => worker.health().runningJobs > 0);
+}
+
+async function closeEarly(program: Program, client: Client, inputs: Inputs): Promise<void> {
+  await program.until(() => program.isClosing || inputs.all.some(({ wasDelivered }) => wasDelivered));
+  await close(program, client, workerGraceMs);
 }
 
 function groupSettings(program: Program): Options {

@@ -1,6 +1,6 @@
 /** The callbacks that consumers and workers share. */
 import type { AsyncDeserializer, Client, DeadLetterFunction, Producer } from '@naru/client';
-import { type Body, careless } from '../callbacks.ts';
+import { type Behaviour, type Body, careless } from '../callbacks.ts';
 import { watched } from '../calls.ts';
 import type { Input, Inputs } from '../model/inputs.ts';
 import type { Program } from '../program.ts';
@@ -48,32 +48,66 @@ export class Handler {
   readonly #body: Body;
   readonly #work: 'returns' | 'computes' | 'waits' | 'sends';
   readonly #producer: Producer | undefined;
+  /** The application closes its database pool together with its client, so that healthy records fail. */
+  readonly #closesPool: boolean;
+  /** With explicit acknowledgements, the end of a handler means nothing. */
+  completesRecords = true;
   #turn = { event: 0, computedMs: 0 };
 
   constructor(program: Program, client: Client, errors: readonly Error[] = []) {
     this.#program = program;
     this.#body = careless(program, 'handler', { isAwaited: true, carelessness: 0.8, errors });
     this.#work = program.pick(['returns', 'computes', 'waits', 'sends']);
+    this.#closesPool = program.chance(0.4);
     program.note(`the handler ${this.#work}`);
     if (this.#work === 'sends')
       this.#producer = watched(program, 'Producer', client.producer(producerSettings(program)));
   }
 
-  /** The body of a loop has no signal. */
-  handle(argument: unknown, inputs: readonly Input[], signal?: AbortSignal): Promise<void> | undefined {
-    const end = (): undefined =>
-      this.#body([argument], undefined, (isOk) => {
-        if (signal !== undefined) for (const input of inputs) input[isOk ? 'isDone' : 'hasFailed'] = true;
-      });
-    if (this.#work === 'computes') this.#compute();
-    return this.#work === 'returns' || this.#work === 'computes' ? end() : this.#wait(inputs, signal).then(end);
+  /** Checks that a record may start. */
+  checkStart(entryPoint: string, inputs: readonly Input[]): void {
+    this.#program.check(
+      !this.#program.wasClosing,
+      'no record starts after the call of close',
+      entryPoint,
+      inputs[0]?.id,
+    );
   }
 
-  #compute(): void {
+  /** The body of a loop has no signal. */
+  handle(
+    entryPoint: string,
+    argument: unknown,
+    inputs: readonly Input[],
+    signal?: AbortSignal,
+  ): Promise<void> | undefined {
+    const program = this.#program;
+    if (inputs.some(({ wasChanged }) => wasChanged)) program.exercise(entryPoint, 'retry');
+    const onEnd = (isOk: boolean, how?: Behaviour): void => {
+      const hasChanged = how === 'changes its argument' || how === 'overwrites its bytes';
+      if (hasChanged) program.exercise(entryPoint, 'ownership');
+      if (!isOk) for (const rule of ['progress', 'errors'] as const) program.exercise(entryPoint, rule);
+      for (const input of inputs) {
+        input.wasChanged ||= hasChanged;
+        if (signal !== undefined && (this.completesRecords || !isOk)) input[isOk ? 'isDone' : 'hasFailed'] = true;
+      }
+    };
+    const end = (): undefined => {
+      if (program.isClosing) program.exercise(entryPoint, 'closing');
+      if (program.isClosing && this.#closesPool) throw new Error('the pool has ended');
+      return this.#body([argument], undefined, onEnd);
+    };
+    if (this.#work === 'computes') this.#compute(entryPoint);
+    if (this.#work === 'returns' || this.#work === 'computes') return end();
+    return this.#wait(signal === undefined ? [] : inputs, signal).then(end);
+  }
+
+  #compute(entryPoint: string): void {
     const { sim, stage } = this.#program;
     if (this.#turn.event !== sim.eventCount) this.#turn = { event: sim.eventCount, computedMs: 0 };
     stage.process.block(3);
     this.#turn.computedMs += 3;
+    if (this.#turn.computedMs > 3) this.#program.exercise(entryPoint, 'timers');
     this.#program.check(this.#turn.computedMs <= 20, 'quick handlers share the event loop');
   }
 

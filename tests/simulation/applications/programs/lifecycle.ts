@@ -11,8 +11,12 @@ export interface Closable {
   close(options?: CloseOptions): Promise<void>;
 }
 
-export function clientOptions(program: Program, protocol = program.pick(['naru', 'kafka'])): ClientOptions {
-  const body = careless(program, 'logger', { carelessness: 0.1 });
+export function clientOptions(
+  program: Program,
+  protocol = program.pick(['naru', 'kafka']),
+  carelessness = 0.1,
+): ClientOptions {
+  const body = careless(program, 'logger', { carelessness });
   const log = (fields: { err?: unknown }, message: string): unknown => {
     program.note(`  log: ${message}`, ...(fields.err ? [fields.err] : []));
     program.hasExpiredSends ||= fields.err instanceof Error && fields.err.message.includes('delivery.timeout.ms');
@@ -53,6 +57,7 @@ export function disturb(program: Program): void {
 export async function close(program: Program, part: Closable, graceMs = 0): Promise<void> {
   const nowMs = (): number => program.runtime.clock.monotonicMs() - program.stage.process.blockedMs;
   program.isClosing = true;
+  program.sim.at(0, () => (program.wasClosing = true));
   if (program.chance(0.6)) return (program.chance(0.5) ? part.close() : part[Symbol.asyncDispose]()).catch(ignore);
   const [timeoutMs, startMs] = [program.pick([0, 30, 500]), nowMs()];
   program.isHurried = true;

@@ -2,9 +2,11 @@ import type { Client } from '@naru/client';
 import { expectToSettle } from '../calls.ts';
 import { ignore, type Program } from '../program.ts';
 import { close, shutDown, startClient } from './lifecycle.ts';
+import { producerBacklog } from './steady.ts';
 import { Writer } from './writer.ts';
 
 export async function producerProgram(program: Program): Promise<void> {
+  if (program.chance(0.2)) return producerBacklog(program);
   await program.stage.createTopics('out', 'other');
   const client = startClient(program);
   const writer = new Writer(program, client);

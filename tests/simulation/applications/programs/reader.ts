@@ -1,11 +1,25 @@
+import { Readable, Writable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
 import type { Consumer, Producer, RunOptions } from '@naru/client';
+import { from, lastValueFrom, mergeMap } from 'rxjs';
 import { listener } from '../callbacks.ts';
 import { onError, watched } from '../calls.ts';
 import { type AnyRecord, finish, type Input, type Inputs } from '../model/inputs.ts';
 import type { Program } from '../program.ts';
+import type { Acknowledger } from './acknowledger.ts';
 import { deadLetterFunction, type Handler } from './handlers.ts';
 
 export type AnyConsumer = Consumer<unknown, unknown>;
+export type Way = 'records' | 'batches' | 'poll' | 'run';
+
+interface ReaderParts {
+  readonly inputs: Inputs;
+  readonly handler: Handler;
+  /** Set with explicit acknowledgements. */
+  readonly acknowledger: Acknowledger | undefined;
+  /** The option of the consumer. */
+  readonly repeatUnfinished: boolean | undefined;
+}
 
 /** The ways to read from a consumer. Each tells the model when a record counts as processed. */
 export class Reader {
@@ -13,14 +27,22 @@ export class Reader {
   readonly #consumer: AnyConsumer;
   readonly #inputs: Inputs;
   readonly #handler: Handler;
+  readonly #acknowledger: Acknowledger | undefined;
+  readonly #repeatsByDefault: boolean;
   /** The records of the last poll, or at which a loop was left. They count as processed when reading continues. */
   #left: readonly Input[] = [];
 
-  constructor(program: Program, consumer: AnyConsumer, inputs: Inputs, handler: Handler) {
+  constructor(
+    program: Program,
+    consumer: AnyConsumer,
+    { inputs, handler, acknowledger, repeatUnfinished }: ReaderParts,
+  ) {
     this.#program = program;
     this.#consumer = consumer;
     this.#inputs = inputs;
     this.#handler = handler;
+    this.#acknowledger = acknowledger;
+    this.#repeatsByDefault = repeatUnfinished ?? false;
   }
 
   /** Reads again after an error or a `break`, until the program closes or gives up. */
@@ -40,7 +62,7 @@ export class Reader {
   async records(): Promise<void> {
     const options = { ...this.#signal(), ...this.#program.some({ repeatUnfinished: true }) };
     for await (const record of Object.keys(options).length > 0 ? this.#consumer.records(options) : this.#consumer) {
-      const held = await this.#process(record, [record], options.repeatUnfinished);
+      const held = await this.#process('records', record, [record], options.repeatUnfinished);
       if (this.#program.chance(0.1)) return this.#program.note('break');
       finish(held);
     }
@@ -53,7 +75,7 @@ export class Reader {
       ...program.some({ repeatUnfinished: true, maxRecords: 2, includeEmpty: true }),
     };
     for await (const batch of this.#consumer.batches(options)) {
-      const held = await this.#process(batch, batch.records, options.repeatUnfinished);
+      const held = await this.#process('batches', batch, batch.records, options.repeatUnfinished);
       if (program.chance(0.4)) {
         finish(held);
         const { commit, nextOffset } = watched(program, 'PolledBatch', batch);
@@ -69,15 +91,51 @@ export class Reader {
     const onDecompressed = listener(this.#program, 'onDecompressed', { carelessness: 0.1 });
     const limits = this.#program.some({ decodeLimits: { batchBytes: 1e6, pollBytes: 300, onDecompressed } }, 0.3);
     const records = await this.#consumer.poll(this.#program.pick([0, 300]), { ...this.#signal(), ...limits });
-    if (records.length > 0) await this.#process(records, records);
+    if (records.length > 0) await this.#process('poll', records, records);
   }
 
-  async #process(argument: unknown, records: readonly AnyRecord[], repeatsUnfinished = false): Promise<Input[]> {
+  /** Reads ahead through a Node stream or RxJS, which is safe only with acknowledgements. */
+  async feed(): Promise<void> {
+    const [program, consumer] = [this.#program, this.#consumer];
+    const handle = async (record: AnyRecord): Promise<void> => {
+      const input = this.#inputs.receive('a pipeline', record);
+      await this.#handler.handle('records', record, [input]);
+      this.#acknowledger?.acknowledge(record, input);
+    };
+    if (program.chance(0.5))
+      return lastValueFrom(from(consumer).pipe(mergeMap(handle, program.pick([1, 4]))), { defaultValue: undefined });
+    const write = (record: AnyRecord, _: unknown, done: (error?: Error) => void): void =>
+      void handle(record).then(
+        () => done(),
+        (cause) => done(new Error('the write has failed', { cause })),
+      );
+    await pipeline(Readable.from(consumer), new Writable({ objectMode: true, write }));
+  }
+
+  /** Returns the records that count as processed when the reader continues. */
+  async #process(
+    way: Way,
+    argument: unknown,
+    given: readonly AnyRecord[],
+    repeatsUnfinished = false,
+  ): Promise<Input[]> {
+    const [records, acknowledger] = [[...given], this.#acknowledger];
     const held = records.map((record) => this.#inputs.receive('a loop', record));
     for (const [index, input] of held.entries()) this.#inputs.checkOrder(input, 'partition', held.slice(0, index));
-    this.#left = repeatsUnfinished ? [] : held;
-    await this.#handler.handle(argument, []);
-    return held;
+    this.#handler.checkStart(way, held);
+    this.#left = repeatsUnfinished || acknowledger || (this.#repeatsByDefault && way !== 'poll') ? [] : held;
+    const acknowledge = (): void => {
+      for (const [index, record] of records.entries()) acknowledger?.acknowledge(record, held[index] as Input);
+    };
+    try {
+      await this.#handler.handle(way, argument, held);
+    } catch (error) {
+      // No later poll repeats these records, so the application gives them up.
+      if (way === 'poll') acknowledge();
+      throw error;
+    }
+    acknowledge();
+    return acknowledger ? [] : held;
   }
 
   async run(): Promise<void> {
@@ -88,7 +146,10 @@ export class Reader {
     await this.#consumer.run({ ...options, deadLetter }, (record, { signal }) => {
       const input = inputs.receive('a handler', record);
       inputs.checkOrder(input, options.orderBy ?? 'partition');
-      return this.#handler.handle(record, [input], signal);
+      this.#handler.checkStart('run', [input]);
+      const handled = this.#handler.handle('run', record, [input], signal);
+      const acknowledge = (): void => this.#acknowledger?.acknowledge(record, input);
+      return handled === undefined ? acknowledge() : handled.then(acknowledge);
     });
   }
 
@@ -98,7 +159,8 @@ export class Reader {
       const input = this.#inputs.receive('a handler', record);
       this.#inputs.checkOrder(input, options.orderBy ?? 'partition');
       void transaction.send({ topic: 'out', value: input.id });
-      return this.#handler.handle(record, [input], signal);
+      this.#handler.checkStart('run', [input]);
+      return this.#handler.handle('run', record, [input], signal);
     });
   }
 

@@ -1,5 +1,4 @@
 import { serdes, type Worker, type WorkerOptions } from '@naru/client';
-import { setGroup } from '../../../conformance/on-kafka/worker.ts';
 import { listener } from '../callbacks.ts';
 import { expectToSettle, watched } from '../calls.ts';
 import { finish, Inputs } from '../model/inputs.ts';
@@ -7,36 +6,35 @@ import type { Program } from '../program.ts';
 import { groupId } from '../stage.ts';
 import { deadLetterFunction, deserializers, Handler } from './handlers.ts';
 import { clientOptions, shutDown, startClient } from './lifecycle.ts';
+import { slowWorker } from './steady.ts';
 
 /** After its time limit, a worker waits a second for the leaders, and as long for the coordinator. */
 const closeGraceMs = 2_000;
 
 export async function workerProgram(program: Program): Promise<void> {
+  if (program.chance(0.2)) return slowWorker(program);
   const { stage, sdk } = program;
   const inputs = new Inputs(program);
   await stage.createTopics('in', 'other', 'dead');
   await inputs.write();
   await stage.committed();
-  await setGroup(
-    { client: stage.observer, pause: (ms) => program.sleep(ms) },
-    groupId,
-    'share.auto.offset.reset',
-    'earliest',
-  );
+  await stage.startShareGroupAtBeginning(groupId);
 
   const settings = clientOptions(program);
   const client = startClient(program, settings);
   const handler = new Handler(program, client, [new sdk.UnrecoverableError('invalid'), new sdk.PostponeError(50)]);
   // The SDKs of earlier releases have no `orderBy`.
   const options = workerOptions(program, inputs, settings.protocol === 'naru' && sdk.serdes === serdes);
-  const { deadLetter, signal } = options;
+  const { deadLetter, signal, value: decodes } = options;
   inputs.passesFailures = typeof deadLetter !== 'function';
   signal?.addEventListener('abort', () => (program.isClosing = true));
   const started = client.worker(options, (record, { signal }) => {
     const input = inputs.receive('a handler', record);
     if (options.orderBy && input.key !== null && !input.isDone) inputs.checkOrder(input, 'key');
     signal.addEventListener('abort', () => (input.hasFailed ||= signal.reason.name === 'JobTimeoutError'));
-    return handler.handle(record, [input], signal);
+    // A job starts with its deserializer. Kafka's protocol cannot return an acquired job without using a delivery.
+    if (settings.protocol === 'naru' && !decodes) handler.checkStart('worker', [input]);
+    return handler.handle('worker', record, [input], signal);
   });
   const worker = watched(program, 'Worker', started);
   expectToSettle(program, 'Worker.done', worker.done);

@@ -111,7 +111,24 @@ export class Writer {
   /** Sends in any way. Resolves when the records have succeeded or failed. */
   write(target: Target = this.producer, given: Partial<Send> = {}): Promise<void> {
     const ways = [this.#send, this.#send, this.#sendWithCallback, this.#sendArray, this.#sendIterator];
-    return this.#program.pick(ways).call(this, target, given);
+    return this.#exercising('producer', () => this.#program.pick(ways).call(this, target, given));
+  }
+
+  /** Notes what has happened while the records of a call were on their way. */
+  #exercising(entryPoint: string, write: () => Promise<void>): Promise<void> {
+    const program = this.#program;
+    const [first, { isClosing, isDisturbed }] = [this.sends.all.length, program];
+    const written = write();
+    const own = this.sends.all.slice(first);
+    const note = (): void => {
+      if (!isClosing && program.isClosing) program.exercise(entryPoint, 'closing');
+      if (own.some(({ outcome }) => outcome === 'definite')) program.exercise(entryPoint, 'errors');
+      if (!program.reusesArguments || own.length === 0) return;
+      program.exercise(entryPoint, 'ownership');
+      if (isDisturbed || program.isDisturbed) program.exercise(entryPoint, 'retry');
+    };
+    written.then(note, ignore);
+    return written;
   }
 
   #send(target: Target, given: Partial<Send>): Promise<void> {
@@ -171,7 +188,7 @@ export class Writer {
   }
 
   stream(): Promise<void> {
-    const written = this.#stream();
+    const written = this.#exercising("producer's stream", () => this.#stream());
     expectToSettle(this.#program, 'the stream', written);
     return written;
   }

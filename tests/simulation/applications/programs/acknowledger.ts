@@ -1,0 +1,31 @@
+import type { AnyRecord, Input } from '../model/inputs.ts';
+import type { Program } from '../program.ts';
+
+/** Acknowledges records at once, later, twice or never. A record is done only if the consumer has accepted that. */
+export class Acknowledger {
+  readonly forgotten = new Set<Input>();
+  readonly #program: Program;
+  readonly #acknowledge: (record: AnyRecord | AnyRecord[]) => boolean;
+  readonly #lateShare: number;
+
+  constructor(program: Program, consumer: { acknowledge(record: AnyRecord | AnyRecord[]): boolean }) {
+    this.#program = program;
+    this.#acknowledge = (record) => consumer.acknowledge(record);
+    this.#lateShare = program.pick([0, 0.3, 1]);
+  }
+
+  acknowledge(record: AnyRecord, input: Input): void {
+    const program = this.#program;
+    if (this.forgotten.size === 0 && program.chance(0.03)) {
+      program.note(`  ${input.id} is never acknowledged`);
+      this.forgotten.add(input);
+      return;
+    }
+    const now = (): void => {
+      if (this.#acknowledge(program.chance(0.5) ? record : [record])) input.isDone = true;
+      if (program.chance(0.1)) program.check(!this.#acknowledge(record), 'a second acknowledgement has no effect');
+    };
+    if (program.chance(this.#lateShare)) void program.sleep(program.moment() / 5).then(now);
+    else now();
+  }
+}
