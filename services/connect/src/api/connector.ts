@@ -69,7 +69,7 @@ export interface SinkContext<Config> extends TaskContext<Config> {
      * the task fails without committing the record's offset. It also throws in a stopping task.
      */
     report(record: SinkRecord, error: unknown): void;
-    /** Resolves when all dead letters so far are acknowledged. Await it before storing offsets in the target system. */
+    /** Resolves when all dead letters and gaps so far are stored. Await it before storing offsets in the target. */
     flush(): Promise<void>;
   };
   /** Commits offsets after the current call instead of at the next `offset.flush.interval.ms`. */

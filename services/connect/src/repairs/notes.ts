@@ -3,12 +3,15 @@ import type { SourceFields } from '../api/record.ts';
 import { type RepairRequest, repairCommand } from '../api/repairs.ts';
 import type { Warning } from '../api/warnings.ts';
 import type { OffsetStore, StoredOffset } from '../offsets/store.ts';
+import { type GapChanges, GapList } from './gap-list.ts';
 import { fieldsIn, isTexts } from './stored-json.ts';
 
 export interface StoredWarning extends Warning {
   readonly sinceMs: number;
   /** Whether an operator has accepted it. The status then leaves it out until its text changes. */
   readonly isDismissed: boolean;
+  /** The number of gaps that it stands for. */
+  readonly gaps: number;
 }
 
 export interface StoredRequest extends RepairRequest {
@@ -23,6 +26,9 @@ export function parseWarning(text: string): Warning | undefined {
   const stepTexts = Array.isArray(steps) && steps.flatMap((step) => [step?.kind, step?.text]);
   return [[id, message], stepTexts, repair].every(isTexts) ? (fields as unknown as Warning) : undefined;
 }
+
+/** Gaps with further ids share one warning. */
+const warningsMax = 500;
 
 const isTime = (value: unknown): value is number => typeof value === 'number' && new Date(value).getTime() >= 0;
 
@@ -48,9 +54,10 @@ export class Notes {
     const entries = await this.#store.read(this.#owner);
     const warnings = entries.flatMap(({ partition: { warning: id }, offset }) => {
       if (typeof id !== 'string') return [];
-      const { text, sinceMs, isDismissed } = offset ?? {};
+      const { text, sinceMs, isDismissed, gaps } = offset ?? {};
       const warning = parseWarning(String(text)) ?? this.#damaged(id);
-      return { ...warning, id, sinceMs: isTime(sinceMs) ? sinceMs : 0, isDismissed: isDismissed === true };
+      const state = { sinceMs: isTime(sinceMs) ? sinceMs : 0, isDismissed: isDismissed === true };
+      return { ...warning, id, ...state, gaps: typeof gaps === 'number' && !state.isDismissed ? gaps : 0 };
     });
     // A request under another key could not be deleted, and would cause a repair at every start.
     const requests = entries.flatMap(({ key, partition: { table, sinceMs }, offset }) =>
@@ -69,6 +76,28 @@ export class Notes {
     const offset = text === null ? null : { text, sinceMs: old?.sinceMs ?? this.#clock.wallMs(), isDismissed: false };
     await this.#store.write([this.#entry({ warning: id }, offset)]);
     return true;
+  }
+
+  /** Adds gaps to a warning, and removes those that have ended. Only a new place ends a dismissal. */
+  async changeGaps(given: string, changes: GapChanges): Promise<void> {
+    const entries = (await this.#store.read(this.#owner)).filter(({ partition }) => 'warning' in partition);
+    const find = (id: string) => entries.find(({ partition }) => partition.warning === id)?.offset;
+    const id = find(given) || entries.length < warningsMax || changes.added.length === 0 ? given : 'gap:other';
+    const old = find(id);
+    const list = new GapList(old?.list, old?.isDismissed === true);
+    const [before, isShown] = [String(list), list.count > 0];
+    list.apply(id === given ? changes : { ...changes, isCleared: false });
+    if (String(list) === before) return;
+    const dismissal = { kind: 'command', text: repairCommand(this.#connector, ['--dismiss', id]) };
+    const steps = changes.steps ?? parseWarning(String(old?.text))?.steps?.slice(0, -1) ?? [];
+    const offset = {
+      text: JSON.stringify({ id, message: list.message, steps: [...steps, dismissal] }),
+      sinceMs: (isShown && old?.sinceMs) || this.#clock.wallMs(),
+      isDismissed: list.count === 0,
+      gaps: list.count,
+      list: String(list),
+    };
+    await this.#store.write([this.#entry({ warning: id }, list.isEmpty ? null : offset)]);
   }
 
   /** Stores the number of partitions to which the connector writes a topic. Returns whether it has raised `ifGrown`. */

@@ -1,7 +1,6 @@
-import type { Clock } from '@naru/runtime';
 import { repairCommand } from '../api/repairs.ts';
 import type { Warning, Warnings } from '../api/warnings.ts';
-import type { TaskScope } from '../tasks/task.ts';
+import type { GapScope, TaskGaps } from './task-gaps.ts';
 
 /** A repeated call reaches the store again after this time, because another task may have undone it. */
 const repeatMs = 2_000;
@@ -9,10 +8,8 @@ const repeatMs = 2_000;
 const messageLengthMax = 4_096;
 
 /** Returns the warnings of a task's context. Its calls take effect in their order. */
-export function taskWarnings(
-  { host, secrets, log, spec }: Pick<TaskScope, 'host' | 'secrets' | 'log' | 'spec'>,
-  clock: Clock,
-): Warnings {
+export function taskWarnings({ host, secrets, log, spec, environment }: GapScope, gaps: TaskGaps): Warnings {
+  const { clock } = environment.runtime;
   const recent = new Map<string, { readonly text: string; readonly stored: Promise<void> }>();
   let forgetAtMs = 0;
   let turn: Promise<unknown> = Promise.resolve();
@@ -46,6 +43,8 @@ export function taskWarnings(
         repair,
       }),
     clear: (id) => set(id, null),
+    reportGap: (gap) => gaps.report(gap),
+    clearGap: (id, place) => gaps.clear(id, place),
     list: () => turn.then(async () => (await host.readNotes()).warnings),
   };
 }

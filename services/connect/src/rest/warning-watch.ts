@@ -4,9 +4,9 @@ import type { StoredWarning } from '../repairs/notes.ts';
 
 const intervalMs = 5_000;
 
-/** A repair in progress ends by itself, and a warning that can only be dismissed is a notice. */
-const needsOperator = ({ isDismissed, repair, steps = [] }: StoredWarning): boolean =>
-  !isDismissed && (repair !== undefined || steps.some(({ text }) => !text.includes(' --dismiss ')));
+/** A repair in progress ends by itself, and a warning that can only be dismissed is a notice unless it has gaps. */
+const needsOperator = ({ isDismissed, gaps, repair, steps = [] }: StoredWarning): boolean =>
+  !isDismissed && (gaps > 0 || repair !== undefined || steps.some(({ text }) => !text.includes(' --dismiss ')));
 
 /** Counts the connectors whose warnings need an operator. Metrics and conditions cannot wait for the offsets topic. */
 export class WarningWatch {

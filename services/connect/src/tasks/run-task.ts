@@ -1,6 +1,7 @@
 import { Client, type ClientLogger } from '@naru/client';
 import { taskPlan } from '../plugins/inspection.ts';
 import type { Secrets } from '../plugins/secrets.ts';
+import { TaskGaps } from '../repairs/task-gaps.ts';
 import { taskWarnings } from '../repairs/task-warnings.ts';
 import type { Environment } from '../worker/environment.ts';
 import { Control } from './control.ts';
@@ -45,10 +46,14 @@ export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment
     const { config, properties } = plan;
     const clock = taskClock(runtime, control.signal);
     const gauge = gaugeSetter(host);
-    const warnings = taskWarnings({ host, secrets, log, spec }, runtime.clock);
+    const parts = { spec, host, control, environment, secrets, log };
+    const gaps = new TaskGaps(parts);
+    const warnings = taskWarnings(parts, gaps);
     const { signal } = control;
     const scope: Omit<TaskScope, 'plan'> = {
-      ...{ spec, host, control, environment, secrets, log, client },
+      ...parts,
+      client,
+      storeGaps: gaps.stored,
       context: { config, properties, connector, task, taskCount, signal, clock, log, client, gauge, warnings },
       count: (index, amount = 1) => {
         counters[index] = (counters[index] as number) + amount;
@@ -59,7 +64,7 @@ export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment
         host.onTopic(topic);
       },
     };
-    await (plan.type === 'sink' ? runSink({ ...scope, plan }) : runSource({ ...scope, plan }));
+    await (plan.type === 'sink' ? runSink({ ...scope, plan }) : runSource({ ...scope, plan })).finally(gaps.stored);
   };
 
   const run = async (): Promise<TaskFailure | undefined> => {

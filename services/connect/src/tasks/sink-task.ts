@@ -140,7 +140,7 @@ class SinkRun {
       signal,
       clock: taskClock(this.#scope.environment.runtime, signal),
       host: delivery.host,
-      errors: { report: (record, error) => this.#report(record, error), flush: async () => this.#deadLetters?.flush() },
+      errors: { report: (record, error) => this.#report(record, error), flush: () => this.#storeLosses() },
       requestCommit: () => {
         this.#commitAtMs = 0;
       },
@@ -339,7 +339,7 @@ class SinkRun {
     };
     if (count > 0 && !(await this.#retrying(put))) return;
     if (count > 0 && counters[counter.retries] === retries) this.#pace.notePut(count, this.#nowMs() - startMs);
-    await this.#deadLetters?.flush();
+    await this.#storeLosses();
     // The sink may have caught the error of `errors.report`, or of an aborted call.
     if (control.hasFailed) return;
     this.#scope.count(counter.written, call.records.length);
@@ -350,6 +350,12 @@ class SinkRun {
     if (refusal === undefined) return;
     await this.#commit();
     throw refusal;
+  }
+
+  /** Precedes every offset that may pass a skipped record or a gap. */
+  async #storeLosses(): Promise<void> {
+    await this.#deadLetters?.flush();
+    await this.#scope.storeGaps();
   }
 
   #skip(origin: TopicOffset, failure: StageFailure): void {
@@ -474,7 +480,7 @@ class SinkRun {
     if (this.#offsets.uncommitted.length === 0 || !mayFlush()) return;
     const flushed = await this.#flush();
     const offsets = this.#keyed?.stamp(flushed) ?? flushed;
-    await this.#deadLetters?.flush();
+    await this.#storeLosses();
     if (offsets.length === 0 || !mayFlush()) return;
     if (!control.hasFailed) this.#scope.spec.counters[counter.uncommitted] = 0;
     try {

@@ -242,14 +242,16 @@ class SourceRun {
       const isReplaced = (await (this.#guard?.flush(flush) ?? flush())) === false;
       await this.#repairs?.noted;
       if (isReplaced || this.#writer.hasLostRecord || offsets.length === 0) return;
+      await this.#scope.storeGaps();
       await host.writeOffsets(offsets);
     } else {
       if (!this.#isInTransaction && offsets.length === 0) return;
       if (!this.#isInTransaction) await this.#begin();
       const topic = environment.settings['offset.storage.topic'] as string;
+      // Storing a warning reads the offsets topic to its end, so it would wait for the offsets of this transaction.
+      await Promise.all([this.#repairs?.noted, this.#scope.storeGaps()]);
       // The commit fails if one of these records has failed.
       for (const offset of offsets) producer.send(offsetRecord(topic, offset), () => {});
-      await this.#repairs?.noted;
       await producer.commitTransaction();
       this.#isInTransaction = false;
       this.#writer.endTransaction(true);

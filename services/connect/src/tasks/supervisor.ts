@@ -161,6 +161,7 @@ export class Supervisor implements RunningTask {
         isCurrent
           ? notes.setWarning(id, warning).catch(ifForbidden(() => warning !== null && this.#isNewUnstored(id)))
           : refuse(),
+      changeGaps: (id, changes) => (isCurrent ? notes.changeGaps(id, changes).catch(ifForbidden(() => {})) : refuse()),
       setPartitions: (topic, count, ifGrown) => (isCurrent ? notes.setPartitions(topic, count, ifGrown) : refuse()),
       deleteRequests: (requests) => (isCurrent ? notes.deleteRequests(requests) : refuse()),
     });

@@ -7,6 +7,7 @@ import type { StoredOffset } from '../offsets/store.ts';
 import type { ClientSettings } from '../plugins/clients.ts';
 import type { Plan } from '../plugins/plan.ts';
 import type { Secrets } from '../plugins/secrets.ts';
+import type { GapChanges } from '../repairs/gap-list.ts';
 import type { Notes, StoredRequest } from '../repairs/notes.ts';
 import type { Environment } from '../worker/environment.ts';
 import type { Control } from './control.ts';
@@ -56,6 +57,7 @@ export interface TaskHost {
   writeOffsets(offsets: readonly StoredOffset[]): Promise<void>;
   readNotes(): ReturnType<Notes['read']>;
   setWarning(id: string, warning: Warning | null): Promise<boolean>;
+  changeGaps(id: string, changes: GapChanges): Promise<void>;
   setPartitions(topic: string, count: number, ifGrown: Warning): Promise<boolean>;
   deleteRequests(requests: readonly StoredRequest[]): Promise<void>;
 }
@@ -90,6 +92,8 @@ export interface TaskScope<P extends Plan = Plan> {
   readonly client: Client;
   readonly context: TaskContext<Plan['config']>;
   count(index: (typeof counter)[keyof typeof counter], amount?: number): void;
+  /** Resolves when the reported gaps are stored. Offsets wait for it, or a crash could hide a loss. */
+  storeGaps(): Promise<void>;
   /** Announces a topic unless it has been announced. */
   useTopic(topic: string): void;
 }
