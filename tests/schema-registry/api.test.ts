@@ -6,6 +6,7 @@ import { CertificateAuthority } from '@naru/runtime/certificates';
 import { SchemaRegistryClient } from '@naru/schema-registry';
 import { startCluster, type TestCluster } from '@naru/testing';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { readTopic } from '../connect/read-topic.ts';
 import { freePort } from '../harness/ports.ts';
 import { call, record, startRegistry, type TestRegistry } from './harness.ts';
 
@@ -188,6 +189,41 @@ test("a topic in Confluent's format is read and continued", async () => {
   consumer.seek({ topic, partition: 0 }, records.length + 1);
   const [written] = await consumer.poll(30_000);
   expect([written?.key, written?.value].map(String)).toEqual(schemaRecord('new', 24, '"string"'));
+});
+
+test('deletions hold in a compacted copy of a topic whose keys have other spellings', async () => {
+  const create = async (name: string, records: Iterable<readonly (string | null)[]>) => {
+    await client
+      .admin()
+      .createTopics([{ name, partitions: 1, configs: { 'cleanup.policy': 'compact' } }])
+      .orThrow();
+    await client.producer().sendMany([...records].map(([key, value = null]) => ({ topic: name, key, value })));
+    return startRegistry(cluster.bootstrapServers, { 'kafkastore.topic': name });
+  };
+  const schema = (id: number) => JSON.stringify({ id, schema: `{"type":"fixed","name":"F","size":${id}}` });
+  await using first = await create('spelled', [
+    ['{"keytype":"SCHEMA","subject":"a","version":1,"magic":0}', schema(1)],
+    ['{"subject": "\\u0061", "version": 1, "magic": 1, "keytype": "SCHEMA"}', schema(1)],
+    ['{"subject":"a","magic":0,"keytype":"CONFIG"}', '{"compatibilityLevel":"NONE"}'],
+    ['{"subject":"a","magic":0,"keytype":"MODE"}', '{"mode":"READWRITE"}'],
+    ['{"keytype":"CONFIG","subject":null,"magic":0}', '{"compatibilityLevel":"FULL"}'],
+    // An earlier release has deleted these two, and has registered the second again.
+    ...['b', 'c'].flatMap((subject) => [
+      [`{"keytype":"SCHEMA","subject":"${subject}","version":1,"magic":0}`, schema(2)],
+      [`{"keytype":"SCHEMA","subject":"${subject}","version":1,"magic":1}`, null],
+    ]),
+    ['{"keytype":"SCHEMA","subject":"c","version":1,"magic":1}', schema(3)],
+  ]);
+  for (const path of ['/subjects/a', '/subjects/a?permanent=true', '/config']) await call(first.url, `DELETE ${path}`);
+  const latest = new Map<string, string>();
+  for (const { key, value } of await readTopic(client, 'spelled')) {
+    latest.delete(String(key));
+    if (value !== null) latest.set(String(key), String(value));
+  }
+  expect([...latest.keys()].filter((key) => /CONFIG|MODE/.test(key))).toEqual([]);
+  await using second = await create('compacted', latest);
+  expect(await call(second.url, 'GET /subjects?deleted=true')).toEqual(['c']);
+  expect(await call(second.url, 'GET /subjects/c/versions/1')).toMatchObject({ id: 3 });
 });
 
 test('the server does not start with a wrong topic, wrong settings or no brokers', async () => {

@@ -40,7 +40,7 @@ export function versionRecord(stored: SubjectVersion & Pick<StoredVersion, 'md5'
   return { ...tombstoneOf(stored), value: { subject, version, id, md5, ...schemaFields(stored), deleted } };
 }
 
-export function tombstoneOf({ subject, version }: SubjectVersion): StoreRecord {
+export function tombstoneOf({ subject, version }: Pick<SubjectVersion, 'subject' | 'version'>): StoreRecord {
   return { key: { keytype: 'SCHEMA', subject, version, magic: 1 }, value: null };
 }
 

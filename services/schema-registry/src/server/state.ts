@@ -2,12 +2,14 @@ import type { CompatibilityLevel, SubjectVersion } from '../schema.ts';
 import { formerGuidOf, guidOf } from './contracts.ts';
 import { fail } from './errors.ts';
 import { latest, readConfig, readMode, readSchema, readSubject, readVersion } from './input.ts';
-import type { Mode, Scope, StoredVersion, SubjectConfig } from './records.ts';
+import { KeySpellings } from './key-spellings.ts';
+import { type Mode, type Scope, type StoredVersion, type SubjectConfig, scopeRecord, tombstoneOf } from './records.ts';
 
 /** The contents of the topic `_schemas`. The methods that look something up fail with Confluent's errors. */
 export class State {
   readonly configs = new Map<Scope, SubjectConfig>();
   readonly modes = new Map<Scope, Mode>();
+  readonly spellings = new KeySpellings();
   /** The highest id that a schema has ever had. */
   lastId = 0;
   readonly #defaultLevel: CompatibilityLevel;
@@ -21,21 +23,27 @@ export class State {
   }
 
   /** Applies a record. Throws if the record is invalid, or if it needs an unsupported feature. */
-  apply(keyText: string, valueText: string | undefined, ts?: number): void {
-    const key = JSON.parse(keyText);
+  apply(keyBytes: Buffer | string, valueText: string | undefined, ts?: number): void {
+    const key = JSON.parse(String(keyBytes));
     const value = JSON.parse(valueText ?? 'null');
     // Even the id of a schema that cannot be used must not be assigned again.
     const id = value?.id ?? value?.lastId;
     if (Number.isInteger(id)) this.lastId = Math.max(this.lastId, id);
     const scope = key.subject == null ? undefined : readSubject(key.subject);
+    const noteAs = (own: { key: object }): void => this.spellings.note(own.key, Buffer.from(keyBytes), value === null);
     switch (key.keytype) {
-      case 'SCHEMA':
-        this.#applySchema(readSubject(scope), readVersion(key.version), value, ts);
+      case 'SCHEMA': {
+        const [subject, version] = [readSubject(scope), readVersion(key.version)];
+        noteAs(tombstoneOf({ subject, version }));
+        this.#applySchema(subject, version, value, ts);
         break;
+      }
       case 'CONFIG':
+        noteAs(scopeRecord('CONFIG', scope, null));
         this.#applyConfig(scope, value);
         break;
       case 'MODE':
+        noteAs(scopeRecord('MODE', scope, null));
         if (value === null) this.modes.delete(scope);
         else this.modes.set(scope, readMode(value));
         break;

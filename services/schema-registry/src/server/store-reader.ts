@@ -131,7 +131,7 @@ export class StoreReader {
 
   #apply({ key, value, offset, timestamp }: ConsumerRecord): void {
     try {
-      this.#loading.apply(String(key), value?.toString(), Number(timestamp));
+      this.#loading.apply(key ?? 'null', value?.toString(), Number(timestamp));
     } catch (error) {
       this.#invalidRecords.add();
       const fields = { ...this.#partition, offset: String(offset), reason: (error as Error).message };

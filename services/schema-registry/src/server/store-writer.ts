@@ -1,16 +1,9 @@
-import {
-  AuthenticationError,
-  AuthorizationError,
-  KafkaError,
-  type Producer,
-  type ProducerRecord,
-  RecordTooLargeError,
-} from '@naru/client';
+import { AuthenticationError, AuthorizationError, KafkaError, type Producer, RecordTooLargeError } from '@naru/client';
 import type { Meter } from '@naru/observability';
 import { sleep } from '@naru/runtime';
 import type { Change } from './changes.ts';
 import { fail } from './errors.ts';
-import { noopRecord, type StoreRecord } from './records.ts';
+import { noopRecord } from './records.ts';
 import type { State } from './state.ts';
 import type { StoreContext, StoreReader } from './store-reader.ts';
 import { within } from './time-limit.ts';
@@ -77,17 +70,17 @@ export class StoreWriter {
   #commit<T>(decide: Decision<T>, signal: AbortSignal): Promise<{ result: T; end: bigint | undefined }> {
     const { client, values } = this.#context;
     const topic = values['kafkastore.topic'];
-    const encode = ({ key, value }: StoreRecord): ProducerRecord => {
-      return { topic, partition: 0, key: JSON.stringify(key), value: value && JSON.stringify(value) };
-    };
+    const where = { topic, partition: 0 };
     this.#producer ??= client.producer({ transactionalId: `schema-registry-${topic}`, lingerMs: 0 });
     return this.#producer.transaction(async (transaction) => {
       // Unlike a query for the end offset, this offset cannot come from a broker that is no longer the leader.
-      const { offset } = await transaction.send(encode(noopRecord));
+      const { offset } = await transaction.send({ ...where, key: JSON.stringify(noopRecord.key), value: null });
       await this.#reader.readTo(offset, signal);
       signal.throwIfAborted();
-      const { records, result } = decide(this.#reader.state);
-      const last = (await Promise.all(records.map((record) => transaction.send(encode(record))))).at(-1);
+      const { state } = this.#reader;
+      const { records, result } = decide(state);
+      const sends = state.spellings.encode(records).map((record) => transaction.send({ ...where, ...record }));
+      const last = (await Promise.all(sends)).at(-1);
       return { result, end: last && last.offset + 1n };
     });
   }
