@@ -19,6 +19,7 @@ import { benchCapture } from './workloads/capture.ts';
 import { benchCaptureLocks } from './workloads/capture-locks.ts';
 import { benchCaptureMemory } from './workloads/capture-memory.ts';
 import { benchConnect } from './workloads/connect.ts';
+import { benchConnectPlugins } from './workloads/connect-plugins.ts';
 import { benchConsole } from './workloads/console.ts';
 import { benchConsoleCost } from './workloads/console-cost.ts';
 import { benchConsoleSearch } from './workloads/console-search.ts';
@@ -151,6 +152,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   streams: () => benchStreams({ baseline: values.baseline }),
   connect: () => benchConnect(scale),
   capture: () => benchCapture(scale),
+  'connect-plugins': () => benchConnectPlugins(loadOptions),
   'sql-sink': () => benchSqlSink(loadOptions),
   verify: () => benchVerify(scale),
   'repair-memory': () => benchRepairMemory(scale),
