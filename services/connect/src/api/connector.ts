@@ -182,7 +182,8 @@ export interface SinkDefinition<S extends PluginSettings = PluginSettings> exten
 export interface SourceDefinition<S extends PluginSettings = PluginSettings> extends ConnectorDefinition<S> {
   /**
    * Runs a task. The worker requests the next item only when its producer has room. An array is one poll, and is much
-   * cheaper than its items one by one. After an error, the worker calls `read` again with the stored offsets.
+   * cheaper than its items one by one. The source may reuse its objects when the worker requests the next item.
+   * After an error, the worker calls `read` again with the stored offsets.
    */
   read(context: SourceContext<PluginConfig<S>>): AsyncIterable<SourceItem | readonly SourceItem[]>;
   /** Whether reading from a stored offset yields exactly the records after it, as exactly-once delivery requires. */

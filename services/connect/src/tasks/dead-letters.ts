@@ -27,7 +27,8 @@ export class Origin implements TopicOffset {
 
   /** Undoes what a plugin has changed. */
   resetTo({ topic, partition, offset }: ConsumerRecord): this {
-    if (!Object.isFrozen(this)) Object.assign(this, { topic, partition, offset });
+    const isChanged = this.topic !== topic || this.partition !== partition || this.offset !== offset;
+    if (isChanged && !Object.isFrozen(this)) Object.assign(this, { topic, partition, offset });
     return this;
   }
 

@@ -8,8 +8,8 @@ import { keyValues } from '../data/key-values.ts';
 import type { SchemaAndValue } from '../data/schema.ts';
 import type { Part, Plan } from '../plugins/plan.ts';
 import { isUserCode } from '../plugins/user-code.ts';
-import { copyOfRecord } from './own-copies.ts';
-import { converterGuard } from './user-converters.ts';
+import { copyOfRecord, noHeaders } from './own-copies.ts';
+import { converterGuard, withOwnInput } from './user-converters.ts';
 
 /** Where a record has failed, with the names of Kafka Connect's stages. */
 export interface Stage {
@@ -49,30 +49,32 @@ interface TransformStage extends Stage {
   readonly transform: Transform;
   readonly predicate: Predicate | undefined;
   readonly negate: boolean;
-  readonly hasUserCode: boolean;
 }
 
-export const noHeaders: readonly Header[] = Object.freeze([]);
+/** The built-in converters whose results can be views of the consumed bytes. */
+const returnsViews = /ByteArray|Protobuf|SimpleHeader/;
 
-export async function createPipeline({ converters, transforms }: Plan, log?: ClientLogger): Promise<Pipeline> {
+export async function createPipeline(plan: Plan, log?: ClientLogger): Promise<Pipeline> {
+  const { converters, transforms, common } = plan;
+  const hasUserSteps = transforms.some(({ name, predicate }) => isUserCode(name) || isUserCode(predicate?.name ?? ''));
+  const reachesUser = hasUserSteps || isUserCode(common['connector.class']);
   const guarded = converterGuard();
   const create = async (part: Part): Promise<ConverterStage> => {
     const { name, plugin, config, properties } = converters[part];
     const stage = `${part.toUpperCase() as Uppercase<Part>}_CONVERTER` as const;
     const converter = await plugin.create(config, part, properties, log);
-    return { stage, plugin: name, converter: isUserCode(name) ? guarded(converter) : converter };
-  };
-  const steps = transforms.map(
-    ({ name, plugin, config, predicate, negate }): TransformStage => ({
-      stage: 'TRANSFORMATION',
+    if (isUserCode(name)) return { stage, plugin: name, converter: guarded(converter) };
+    return {
+      stage,
       plugin: name,
-      predicate: predicate?.plugin.create(predicate.config),
-      transform: plugin.create(config, log),
-      negate,
-      hasUserCode: isUserCode(name) || isUserCode(predicate?.name ?? ''),
-    }),
-  );
-  return new Pipeline(await create('key'), await create('value'), await create('header'), steps);
+      converter: reachesUser && returnsViews.test(name) ? withOwnInput(converter) : converter,
+    };
+  };
+  const steps = transforms.map(({ name, plugin, config, predicate, negate }): TransformStage => {
+    const selects = predicate?.plugin.create(predicate.config);
+    return { stage: 'TRANSFORMATION', plugin: name, transform: plugin.create(config, log), predicate: selects, negate };
+  });
+  return new Pipeline(await create('key'), await create('value'), await create('header'), steps, hasUserSteps);
 }
 
 /**
@@ -88,13 +90,19 @@ export class Pipeline {
   readonly #header: ConverterStage;
   readonly #steps: readonly TransformStage[];
 
-  constructor(key: ConverterStage, value: ConverterStage, header: ConverterStage, steps: readonly TransformStage[]) {
+  constructor(
+    key: ConverterStage,
+    value: ConverterStage,
+    header: ConverterStage,
+    steps: readonly TransformStage[],
+    hasUserSteps: boolean,
+  ) {
     this.#key = key;
     this.#value = value;
     this.#header = header;
     this.#steps = steps;
-    this.#hasUserSteps = steps.some((step) => step.hasUserCode);
-    this.hasUserCode = this.#hasUserSteps || [key, value, header].some(({ plugin }) => isUserCode(plugin));
+    this.#hasUserSteps = hasUserSteps;
+    this.hasUserCode = hasUserSteps || [key, value, header].some(({ plugin }) => isUserCode(plugin));
   }
 
   reportLosses(report: (loss: ConversionLoss) => void): void {
@@ -119,11 +127,7 @@ export class Pipeline {
     }
     const parts = [key, value, ...raw.headers.map(([, bytes]) => convert(this.#header, 'toConnect', topic, bytes))];
     return whenAll(parts, ([readyKey, readyValue, ...values]) => {
-      const headers = values.map((header, index) => ({
-        key: raw.headers[index]?.[0] as string,
-        ...header,
-        value: unshared(header.value),
-      }));
+      const headers = values.map((header, index) => ({ key: raw.headers[index]?.[0] as string, ...header }));
       return this.#decoded(raw, origin, readyKey as SchemaAndValue, readyValue as SchemaAndValue, headers);
     });
   }
@@ -138,9 +142,9 @@ export class Pipeline {
     const record = {
       topic,
       partition,
-      key: unshared(key.value),
+      key: key.value,
       keySchema: key.schema,
-      value: unshared(value.value),
+      value: value.value,
       valueSchema: value.schema,
       timestamp: timestamp < 0 ? undefined : timestamp,
       headers,
@@ -213,11 +217,6 @@ function apply(step: TransformStage, record: ConnectRecord): ReturnType<Transfor
   } catch (error) {
     throw new StageFailure(step, error);
   }
-}
-
-/** Bytes may be a view of the consumed record, which a retry or a dead letter needs unchanged. */
-function unshared(value: unknown): unknown {
-  return value instanceof Buffer ? Buffer.from(value) : value;
 }
 
 function isRecord(result: unknown): boolean {

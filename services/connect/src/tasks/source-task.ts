@@ -2,18 +2,16 @@ import { once } from 'node:events';
 import type { Producer } from '@naru/client';
 import { type Awaitable, type SourceItem, transaction } from '../api/connector.ts';
 import { ConnectError } from '../api/errors.ts';
-import type { SourcePosition, SourceRecord } from '../api/record.ts';
+import type { SourcePosition } from '../api/record.ts';
 import { type ConnectorOffset, ConnectorOffsets, checkStorable, coalesced, isSourceFields } from '../offsets/store.ts';
 import { offsetRecord } from '../offsets/topic-store.ts';
 import { isSame, YieldedPositions } from '../offsets/yielded-positions.ts';
 import type { SourcePlan } from '../plugins/plan.ts';
-import { isUserCode } from '../plugins/user-code.ts';
 import { Announcer } from '../repairs/announcer.ts';
 import type { StoredRequest } from '../repairs/notes.ts';
 import { SuspensionGuard } from '../repairs/suspension-guard.ts';
 import { interrupted } from './control.ts';
 import { createPipeline, type Pipeline, StageFailure } from './pipeline.ts';
-import { SourcePoll } from './source-poll.ts';
 import { SourceWriter } from './source-writer.ts';
 import { counter, patientProducer, type TaskScope, transactionalId } from './task.ts';
 
@@ -75,7 +73,7 @@ class SourceRun {
   readonly #positions = new YieldedPositions();
   #isInTransaction = false;
   /** The poll that is partly written. A transaction must not end then, unless the connector ends it. */
-  #poll: SourcePoll | undefined;
+  #poll: { readonly items: readonly SourceItem[]; next: number } | undefined;
   #isCommitDue = false;
   #writing: Promise<void> | undefined;
   #committing: Promise<void> | undefined;
@@ -114,7 +112,6 @@ class SourceRun {
 
   async #read(): Promise<void> {
     const { control, plan, context } = this.#scope;
-    const isOfUser = isUserCode(plan.common['connector.class']);
     const polls = plan.connector.read({
       ...context,
       offsets: {
@@ -125,11 +122,10 @@ class SourceRun {
       requestCommit: () => this.#requestCommit(),
       repairs: this.#repairs,
     });
-    for await (const yielded of polls) {
+    for await (const poll of polls) {
       try {
-        const poll = new SourcePoll(Array.isArray(yielded) ? yielded : [yielded as SourceItem], isOfUser);
-        while (control.isPaused && !control.isStopping) await poll.during(control.wait());
-        this.#writing = this.#writePoll(poll);
+        while (control.isPaused && !control.isStopping) await control.wait();
+        this.#writing = this.#writePoll(Array.isArray(poll) ? poll : [poll as SourceItem]);
         await this.#writing;
       } catch (error) {
         control.fail(error);
@@ -143,34 +139,34 @@ class SourceRun {
     this.#requestCommit();
   }
 
-  async #writePoll(poll: SourcePoll): Promise<void> {
+  async #writePoll(items: readonly SourceItem[]): Promise<void> {
     const { control, context } = this.#scope;
     const { boundary } = this.#parts;
-    while (boundary !== undefined && this.#committing !== undefined) await poll.during(this.#committing);
+    while (boundary !== undefined && this.#committing !== undefined) await this.#committing;
     if (this.#guard !== undefined) await this.#guard.isCurrent();
     if (control.isStopping) return;
+    const poll = { items, next: 0 };
     this.#poll = poll;
     // Whether the noted offsets cover all written records. Otherwise a stop completes the poll, to prevent duplicates.
     let isCovered = boundary === undefined;
-    for (; poll.hasItem; poll.advance()) {
+    for (; poll.next < items.length; poll.next++) {
       const turn = context.clock.yield();
-      if (turn !== undefined) await poll.during(turn);
+      if (turn !== undefined) await turn;
       if (control.hasFailed) return;
-      if (control.isStopping && isCovered && !this.#positions.isSharedWith(poll.rest)) return;
-      let { item } = poll;
+      if (control.isStopping && isCovered && !this.#positions.isSharedWith(items.slice(poll.next))) return;
+      const item = items[poll.next];
       if (typeof item === 'string' && Object.hasOwn(transaction, item)) {
-        if (boundary === 'connector') await poll.during(this.#endTransaction(item));
+        if (boundary === 'connector') await this.#endTransaction(item);
         continue;
       }
       if (!isItem(item))
         throw new ConnectError('a source must yield records with a value, or positions with an offset');
       if (item.partition !== undefined && this.#positions.isEmpty) checkStorable(item as ConnectorOffset);
       if ('value' in item) {
-        if (boundary !== undefined && !this.#isInTransaction) await poll.during(this.#begin());
-        const room = this.#writer.write(poll.item as SourceRecord);
+        if (boundary !== undefined && !this.#isInTransaction) await this.#begin();
+        const room = this.#writer.write(item);
         this.#guard?.noteRecord(item.topic ?? '');
-        if (room !== undefined) await poll.during(room);
-        item = poll.item as SourceRecord;
+        if (room !== undefined) await room;
       }
       if (item.offset === null) this.#parts.stored.remove(item.partition);
       if (item.partition === undefined || !this.#positions.note(item as ConnectorOffset)) isCovered = false;
@@ -235,7 +231,8 @@ class SourceRun {
   async #commitNow(): Promise<void> {
     const { host, environment } = this.#scope;
     const { producer, stored, boundary } = this.#parts;
-    const positions = this.#positions.take(boundary === undefined ? (this.#poll?.rest ?? []) : []);
+    const unwritten = boundary === undefined ? this.#poll?.items.slice(this.#poll.next) : undefined;
+    const positions = this.#positions.take(unwritten ?? []);
     const offsets = positions.map((position) => stored.toStored(position));
     if (boundary === undefined) {
       const flush = (): Promise<void> => producer.flush();

@@ -17,8 +17,8 @@ import { messageOf } from '../plugins/secrets.ts';
 import { isTopicName, topicNameProblem } from '../plugins/topic-settings.ts';
 import type { Announcer } from '../repairs/announcer.ts';
 import { interrupted } from './control.ts';
-import { copyOf, copyOfRecord } from './own-copies.ts';
-import { type EncodedRecord, isPromise, noHeaders, type Pipeline, type Stage, StageFailure } from './pipeline.ts';
+import { noHeaders } from './own-copies.ts';
+import { type EncodedRecord, isPromise, type Pipeline, type Stage, StageFailure } from './pipeline.ts';
 import { counter, FinalError, type TaskScope } from './task.ts';
 import { Tolerance } from './tolerance.ts';
 import { ensureTopic, partitionCount } from './topics.ts';
@@ -76,9 +76,7 @@ export class SourceWriter {
     this.#scope.count(counter.read);
     const result = this.tolerance.attempt(this.#encode, record);
     if (isPromise(result) || result instanceof StageFailure || !this.#canSend(result)) {
-      // The source may change its objects while the record waits for a retry or for its topic.
-      Object.assign(record, copyOfRecord(record));
-      return this.#writeSlowly(copyOf(result) as typeof result, record, item.onWritten);
+      return this.#writeSlowly(result, record, item.onWritten);
     }
     return this.#send(result, item.onWritten);
   }

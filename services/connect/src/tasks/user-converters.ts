@@ -1,12 +1,22 @@
+import { copyOfBytes } from '@naru/client/internal';
 import type { Awaitable } from '../api/connector.ts';
 import type { Converter } from '../api/converter.ts';
 import { DataError } from '../api/errors.ts';
 import type { SchemaAndValue } from '../data/schema.ts';
 import { copyOf } from './own-copies.ts';
 
+/** A user's code may overwrite the consumed bytes, which a retry or a dead letter needs. */
+export function withOwnInput(converter: Converter): Converter {
+  return {
+    reportLosses: (report) => converter.reportLosses?.(report),
+    fromConnect: (topic, data) => converter.fromConnect(topic, data),
+    toConnect: (topic, bytes) => converter.toConnect(topic, copyOfBytes(bytes)),
+  };
+}
+
 /**
  * Returns the wrapper for the converters that users have written for one task. They may share a buffer, so each result
- * is copied before the next call starts. They may also overwrite their input, which a retry or a dead letter needs.
+ * is copied before the next call starts.
  */
 export function converterGuard(): (converter: Converter) => Converter {
   let pending: Promise<unknown> | undefined;
@@ -22,7 +32,7 @@ export function converterGuard(): (converter: Converter) => Converter {
     return taken;
   };
   return (converter) => ({
-    reportLosses: (report) => converter.reportLosses?.(report),
+    ...withOwnInput(converter),
     fromConnect: (topic, data) =>
       inTurn(
         () => converter.fromConnect(topic, data),
@@ -34,7 +44,7 @@ export function converterGuard(): (converter: Converter) => Converter {
       ),
     toConnect: (topic, bytes) =>
       inTurn(
-        () => converter.toConnect(topic, bytes && Buffer.from(bytes)),
+        () => converter.toConnect(topic, copyOfBytes(bytes)),
         (data): SchemaAndValue => {
           if (bytes === null || 'value' in Object(data)) return { schema: data?.schema, value: copyOf(data?.value) };
           throw new DataError('toConnect must return { value } or { schema, value }');

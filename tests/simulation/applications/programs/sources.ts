@@ -80,8 +80,6 @@ class Source {
   readonly #pageSize: number;
   readonly #advancesStored: boolean;
   readonly #bodies;
-  /** What the source does with the objects of a poll. */
-  readonly #reuse: 'nothing' | 'changes them afterwards' | 'changes them while the worker waits';
 
   constructor(tasks: Tasks, rows: readonly Row[]) {
     const { program } = tasks;
@@ -90,9 +88,7 @@ class Source {
     this.style = program.pick(styles);
     this.#pageSize = tasks.focus === 'source' ? 1 : program.pick([1, 3, 10]);
     this.#advancesStored = program.chance(0.5);
-    this.#reuse = program.pick(['nothing', 'changes them afterwards', 'changes them while the worker waits']);
-    this.#bodies = { read: tasks.body('read'), listeners: tasks.body('onWritten or onCommitted') };
-    program.note('the source has', { offsets: this.style, pageSize: this.#pageSize, reuse: this.#reuse });
+    program.note('the source has', { offsets: this.style, pageSize: this.#pageSize });
     if (this.#advancesStored) program.note('the source advances the offsets that it has received');
   }
 
@@ -123,10 +119,18 @@ class Source {
       if (life.isStopped && program.chance(0.5)) this.#report(context);
       else {
         const partition = program.reusesArguments ? Object.assign(reused, { shard }) : { shard };
-        yield* this.#yield(this.#itemsOf(page, partition, cursor));
+        const items = this.#itemsOf(page, partition, cursor);
+        yield items;
+        if (program.reusesArguments) this.#overwrite(items);
       }
     }
     await context.clock.sleep(2 ** 30);
+  }
+
+  #overwrite(items: SourceItem[]): void {
+    this.#tasks.program.exercise('source', 'ownership');
+    for (const item of items.splice(0))
+      if (typeof item === 'object' && 'value' in item) change([item.key, item.value, item.headers], true);
   }
 
   #report({ errors }: SourceContext<unknown>): void {
@@ -135,18 +139,6 @@ class Source {
     } catch {
       // The source skips the page although the worker has refused that.
     }
-  }
-
-  *#yield(items: SourceItem[]): Iterable<SourceItem | SourceItem[]> {
-    const { program } = this.#tasks;
-    const overwrite = (): void => {
-      program.exercise('source', 'ownership');
-      for (const item of items.splice(0))
-        if (typeof item === 'object' && 'value' in item) change([item.key, item.value, item.headers], true);
-    };
-    if (this.#reuse === 'changes them while the worker waits') program.runtime.timers.nextTurn(overwrite);
-    yield items;
-    if (this.#reuse !== 'nothing') overwrite();
   }
 
   #itemsOf(page: readonly Row[], partition: SourceFields, cursor: SourceFields): SourceItem[] {
