@@ -62,7 +62,7 @@ export async function benchConnectPlugins({ scale, runs, baseline }: LoadOptions
   await createTopic(client, { name: 'orders', partitions: 1 });
   const workers: WorkerProcess[] = [];
   for (const command of baseline ? [naruWorker, [resolve(baseline, 'bin/connect-standalone.sh')]] : [naruWorker]) {
-    const settings = { 'bootstrap.servers': bootstrapServers, 'value.converter.schemas.enable': false };
+    const settings = { 'bootstrap.servers': bootstrapServers, 'value.converter.schemas.enable': 'false' };
     const worker = resources.use(await startStandalone(command, settings));
     writeFileSync(join(worker.directory, 'plugins.mjs'), plugins);
     workers.push(worker);

@@ -1,6 +1,6 @@
 /** Careless converters and transforms. A value is `{ id, steps }`, where `steps` counts its transforms. */
 import type { ConnectRecord, Converter, Properties, Transform } from '../../../../services/connect/src/index.ts';
-import type { Behaviour } from '../callbacks.ts';
+import type { Behaviour, Body } from '../callbacks.ts';
 import type { Life, Tasks } from './connect-tasks.ts';
 
 interface Value {
@@ -24,7 +24,7 @@ export class Pipelines {
   completesPolls = false;
   readonly #tasks: Tasks;
   readonly #find: (id: string) => Known | undefined;
-  readonly #bodies;
+  readonly #bodies: Record<'converter' | 'transform' | 'predicate', Body>;
   readonly #scratch = Buffer.alloc(64);
 
   constructor(tasks: Tasks, find: (id: string) => Known | undefined) {
@@ -95,7 +95,8 @@ export class Pipelines {
   #valueConverter(life: Life): Converter {
     const { reusesArguments } = this.#tasks.program;
     const reused = { value: {} };
-    const after = <T>(next: () => T): T | Promise<T> => this.#tasks.work('converter')?.then(next) ?? next();
+    const after = <T>(next: () => T | Promise<T>): T | Promise<T> =>
+      this.#tasks.work('converter')?.then(next) ?? next();
     return {
       fromConnect: (_, data) =>
         after(() => {
@@ -104,7 +105,7 @@ export class Pipelines {
           return result === bytes ? this.#inScratch(bytes) : result;
         }),
       toConnect: (_, bytes) =>
-        after(() => {
+        after<{ value: unknown }>(() => {
           const value = bytes?.[0] === 0x7b ? JSON.parse(`${bytes}`) : bytes;
           const result = this.#call(life, 'converter', value, 0, bytes, reusesArguments ? reused : { value });
           if (result instanceof Promise) return result.then((late) => late && { value });

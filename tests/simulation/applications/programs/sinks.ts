@@ -1,5 +1,6 @@
 import type { TopicPartition } from '@naru/client';
 import type { SinkContext, SinkRecord, SinkTask } from '../../../../services/connect/src/index.ts';
+import type { Body } from '../callbacks.ts';
 import { type Input, Inputs, isBelow } from '../model/inputs.ts';
 import type { Program } from '../program.ts';
 import { groupId } from '../stage.ts';
@@ -71,8 +72,9 @@ class Sink {
   readonly #tasks: Tasks;
   readonly #inputs: Inputs;
   readonly #pipelines: Pipelines;
-  readonly #bodies;
+  readonly #bodies: Record<'put' | 'flush' | 'others', Body>;
   #reportsLeft: number;
+  #failuresLeft = 5;
 
   constructor(tasks: Tasks, inputs: Inputs, pipelines: Pipelines) {
     const { program } = tasks;
@@ -167,14 +169,20 @@ class Sink {
   }
 
   #flush(buffer: Input[]): unknown {
+    const { program, connect } = this.#tasks;
     const taken = this.flush === 'keeps it until it is written' ? [...buffer] : buffer.splice(0);
     const offsets = taken.map(({ partition, offset }) => ({ topic: 'in', partition, offset: BigInt(offset + 1) }));
     const rows = taken.map(({ id }) => ({ id }));
     // The last records may have been skipped, so a sink that has written everything returns nothing.
     const isPartial = this.flush === 'returns offsets' && taken.length > 0;
     const result = isPartial ? offsets : this.flush === 'returns rows' && rows.length > 0 ? rows : undefined;
+    if (program.chance(0.3) && this.#failuresLeft-- > 0) {
+      program.note('  flush asks for a retry');
+      program.exercise('sink', 'progress');
+      throw new connect.RetriableError('try again');
+    }
     return this.#bodies.flush([], result, (isOk) => {
-      if (!isOk) return this.#tasks.program.exercise('sink', 'progress');
+      if (!isOk) return;
       buffer.length = 0;
       this.#write(taken);
     });

@@ -1,5 +1,5 @@
 import type { SourceContext, SourceFields, SourceItem } from '../../../../services/connect/src/index.ts';
-import { change } from '../callbacks.ts';
+import { type Body, change } from '../callbacks.ts';
 import type { Program } from '../program.ts';
 import { Pipelines } from './connect-pipelines.ts';
 import { type Life, Tasks } from './connect-tasks.ts';
@@ -79,7 +79,7 @@ class Source {
   readonly #rows: readonly Row[];
   readonly #pageSize: number;
   readonly #advancesStored: boolean;
-  readonly #bodies;
+  readonly #bodies: Record<'read' | 'listeners', Body>;
 
   constructor(tasks: Tasks, rows: readonly Row[]) {
     const { program } = tasks;
@@ -88,6 +88,7 @@ class Source {
     this.style = program.pick(styles);
     this.#pageSize = tasks.focus === 'source' ? 1 : program.pick([1, 3, 10]);
     this.#advancesStored = program.chance(0.5);
+    this.#bodies = { read: tasks.body('read'), listeners: tasks.body('onWritten or onCommitted') };
     program.note('the source has', { offsets: this.style, pageSize: this.#pageSize });
     if (this.#advancesStored) program.note('the source advances the offsets that it has received');
   }
