@@ -30,11 +30,25 @@ describe('a slow sink', () => {
         for (const value of valuesOf(records)) await clock.sleep(650).then(() => written.push(value));
       },
     }));
-    await sim.runFor(50_000);
-    expect(written.length - Number((await offsets())[0])).toBeLessThanOrEqual(20);
-    await sim.runFor(350_000);
+    await sim.runFor(65_000);
+    expect((await offsets())[0]).toBeGreaterThan(80);
+    await sim.runFor(335_000);
     await sim.complete(task.stop());
     expect([written, await offsets()]).toEqual([numbers(600), [600]]);
+  });
+
+  it.each([650, 5_000])('stops after at most two more records, with %i ms for each', async (delayMs) => {
+    let written = 0;
+    const { sim, task, offsets } = await simulateSink(600, ({ clock }) => ({
+      async put(records) {
+        for (const _ of records) await clock.sleep(delayMs).then(() => written++);
+      },
+    }));
+    await sim.runFor(30.5 * delayMs);
+    const before = written;
+    await sim.complete(task.stop());
+    expect(written - before).toBeLessThanOrEqual(2);
+    expect((await offsets())[0]).toBeGreaterThanOrEqual(written - 1);
   });
 
   it('keeps its membership if it becomes slow within a large call', async () => {

@@ -93,7 +93,7 @@ export interface SinkTask {
    */
   readonly isRepeatable?: boolean;
   /** The number of consumed records for each `put`, at most. By default, it adapts to the duration of the calls. */
-  readonly recordsPerPut?: number;
+  readonly recordsPerPut?: number | undefined;
   /**
    * Writes one or more records, which are in order for each partition. Unless the task has `flush`, their offsets may
    * be committed when the promise resolves. After a `RetriableError`, it is called again with the same records,

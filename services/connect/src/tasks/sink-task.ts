@@ -57,7 +57,7 @@ class SinkRun {
   readonly #pace: SinkPace;
   readonly #observables: ObservableResults;
   /** The partitions whose start position may have to be committed. */
-  readonly #unstarted = new Map<string, TopicPartition>();
+  readonly #unstarted = new Map<string, TopicPartition & { hasPosition: boolean }>();
   #pipeline: Pipeline;
   #task!: KeyedTask;
   #taskLife = new AbortController();
@@ -127,7 +127,7 @@ class SinkRun {
   async #startTask(): Promise<void> {
     const delivery = new KeyedDelivery(this.#scope, {
       consumer: this.#consumer,
-      positionOf: async (partition) => this.#firstOf(partition)?.offset ?? this.#consumer.position(partition),
+      positionOf: (partition) => this.#positionOf(partition),
       moveTo: (next, keepsEarlier) => this.#moveTo(next, keepsEarlier),
       pass: (positions) => this.#offsets.advance(positions),
       applyPause: () => this.#applyPause(),
@@ -232,6 +232,10 @@ class SinkRun {
 
   #firstOf({ topic, partition }: TopicPartition): ConsumerRecord | undefined {
     return this.#batch.find((record) => record.partition === partition && record.topic === topic);
+  }
+
+  async #positionOf(partition: TopicPartition): Promise<bigint> {
+    return this.#firstOf(partition)?.offset ?? this.#consumer.position(partition);
   }
 
   #moveTo({ topic, partition, offset }: TopicOffset, keepsEarlier: boolean): void {
@@ -407,14 +411,23 @@ class SinkRun {
     if (isInterrupted()) throw interrupted;
   }
 
+  #awaitStart({ topic, partition }: TopicPartition): void {
+    const start = { topic, partition, hasPosition: false };
+    this.#unstarted.set(partitionKey(start), start);
+    // The lag is known only after the first fetch, which a stop may precede. A poll reports the errors.
+    this.#consumer.position(start).then(
+      () => Object.assign(start, { hasPosition: true }),
+      () => {},
+    );
+  }
+
   /** Without a committed offset, `auto.offset.reset` would skip the records that arrive before the next start. */
   async #commitStarts(): Promise<void> {
-    const positionOf = async (one: TopicPartition): Promise<TopicOffset> => ({
-      ...one,
-      offset: this.#firstOf(one)?.offset ?? (await this.#consumer.position(one, { signal: AbortSignal.abort() })),
-    });
-    const results = await Promise.allSettled([...this.#unstarted.values()].map(positionOf));
-    const known = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+    // Waiting for a partition without a leader would delay the others.
+    const known: TopicOffset[] = [];
+    for (const { hasPosition, ...one } of this.#unstarted.values())
+      if (hasPosition || this.#consumer.currentLag(one) !== undefined)
+        known.push({ ...one, offset: await this.#positionOf(one) });
     const committed = known.length > 0 ? await this.#consumer.committed(known) : [];
     const starts = known.filter((_, i) => committed[i]?.offset === undefined);
     if (starts.length > 0) await (this.#keyed?.claim(starts) ?? confirmMembership(this.#consumer, starts));
@@ -498,8 +511,7 @@ class SinkRun {
     this.#applyPause();
     const { control, client, plan, environment } = this.#scope;
     if ((plan.clients.consumer['auto.offset.reset'] ?? 'earliest') !== 'earliest')
-      for (const { topic, partition } of partitions)
-        this.#unstarted.set(partitionKey({ topic, partition }), { topic, partition });
+      for (const one of partitions) this.#awaitStart(one);
     if (partitions.length === 0 || control.isStopping || !(this.#task.open || this.#keyed)) return;
     // The consumer's user may describe its topics, whereas the worker's user may have no access to them.
     const admin = client.admin(connectionOf({ ...environment.connection, ...plan.clients.consumer }));

@@ -54,7 +54,8 @@ interface Entry {
 
 class HttpSinkTask implements SinkTask {
   /** One request for each call lets the worker commit and stop between any two of them. */
-  readonly recordsPerPut: number;
+  readonly recordsPerPut: number | undefined;
+  readonly #size: number;
   readonly #context: Context;
   readonly #endpoint: Endpoint;
   /** The statuses that blame the records instead of the configuration or the server. */
@@ -65,8 +66,11 @@ class HttpSinkTask implements SinkTask {
   constructor(context: Context) {
     this.#context = context;
     this.#endpoint = new Endpoint(context);
-    this.recordsPerPut = context.config['http.body.format'] === 'single' ? 1 : context.config['batch.size'];
-    const ofKey = placeholdersOf(context.config['http.url']).includes('key') ? [404, 410, 414] : [];
+    const hasKey = placeholdersOf(context.config['http.url']).includes('key');
+    this.#size = context.config['http.body.format'] === 'single' ? 1 : context.config['batch.size'];
+    // Each key has its own request.
+    this.recordsPerPut = hasKey && this.#size > 1 ? undefined : this.#size;
+    const ofKey = hasKey ? [404, 410, 414] : [];
     this.#refusals = context.config['http.record.error.statuses']?.map(Number) ?? [400, 409, 413, 422, ...ofKey];
   }
 
@@ -75,7 +79,7 @@ class HttpSinkTask implements SinkTask {
     for (const record of records) {
       const entry = this.#done.has(record) ? undefined : this.#entryOf(record);
       if (entry === undefined) continue;
-      if (batch.length === this.recordsPerPut || batch[0]?.url !== entry.url) await this.#send(batch.splice(0));
+      if (batch.length === this.#size || batch[0]?.url !== entry.url) await this.#send(batch.splice(0));
       batch.push(entry);
     }
     await this.#send(batch);
