@@ -17,7 +17,7 @@ await using consumer = client.consumer({
 consumer.subscribe([settings.topic]);
 console.log(`pid ${process.pid}`);
 
-for await (const batch of consumer.batches({ maxRecords: 100 })) {
+for await (const batch of consumer.batches({ maxRecords: 100, repeatUnfinished: false })) {
   await batch.commit();
   for (const record of batch.records) {
     await appendFile(settings.out, `${record.value}\n`);

@@ -1,27 +1,29 @@
-// Runs the manual's way to feed a Node stream, with a write that fails.
-import { stripTypeScriptTypes } from 'node:module';
-import { Writable } from 'node:stream';
+// Runs the manual's ways to feed a Node stream and RxJS, with a record that fails.
+import { Readable, Writable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import type { ConsumerRecord } from '@naru/client';
+import { concatMap, from, retry } from 'rxjs';
 import { expect, test } from 'vitest';
 import { ScriptedReading } from '../../services/client/src/testing/scripted-reading.ts';
 import { codeBlocks, read } from './pages.ts';
 
-const sample = codeBlocks(read('docs/clients/consumer.md')).find(({ code }) => code.includes('function feed'));
-const feedOf = new Function('consumer', `${stripTypeScriptTypes(sample?.code ?? '')}; return feed;`);
+const samples = codeBlocks(read('docs/clients/acknowledgements.md'));
 
-test('neither a restart nor a close passes a record that the stream has not written', () =>
+test.each(['pipeline', 'concatMap'])('the sample with %s commits exactly the records before a failed one', (name) =>
   ScriptedReading.play(async (scene) => {
-    const consumer = scene.consumer({ maxPollRecords: 3 });
-    const written: number[] = [];
-    const failingAt = (failed: number) =>
-      new Writable({
-        write: async (chunk, _, done) => {
-          await scene.sleep(2_000);
-          const { n } = JSON.parse(String(chunk));
-          if (n !== failed) written.push(n);
-          done(n === failed ? new Error('the disk is full') : null);
-        },
-      });
-    for (const failed of [4, 7]) await expect(feedOf(consumer)(failingAt(failed))).rejects.toThrow('the disk is full');
-    await consumer.close();
-    expect([written, scene.committed]).toEqual([[0, 1, 2, 3, 3, 4, 5, 6], 6]);
-  }));
+    const code = samples.find((sample) => sample.code.includes(name))?.code ?? '';
+    const body = code.replaceAll(/^import .*/gm, '').replace("'orders'", "'t'");
+    const client = { consumer: (options: object) => scene.consumer(options), close: () => scene.client.close() };
+    const handle = async ({ offset }: ConsumerRecord): Promise<void> => {
+      await scene.sleep(1_000);
+      if (offset === 7n) throw new Error('the disk is full');
+    };
+    // The delay of `retry` would use real timers.
+    const retryAtOnce = ({ count }: { count: number }) => retry(count);
+    const names = { client, handle, Readable, Writable, pipeline, concatMap, from, retry: retryAtOnce };
+    const run = new Function(...Object.keys(names), `return (async () => {${body}})()`);
+    await Promise.allSettled([run(...Object.values(names)), scene.sleep(30_000)]);
+    await scene.client.close();
+    expect(scene.committed).toBe(7);
+  }),
+);

@@ -34,12 +34,13 @@ declare module '@nestjs/common' {
   export function Module(parts: Record<string, unknown[]>): (target: unknown, context: unknown) => void;
   export class Logger {
     constructor(context: string);
+    log(message: unknown): void;
     error(message: unknown): void;
   }
 }
 declare module '@nestjs/core' {
   export const NestFactory: {
-    createApplicationContext(module: unknown): Promise<{ enableShutdownHooks(): void; init(): Promise<unknown> }>;
+    createApplicationContext(module: unknown): Promise<{ enableShutdownHooks(): void }>;
   };
 }
 `;

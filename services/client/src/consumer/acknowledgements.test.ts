@@ -144,6 +144,23 @@ test.each(Object.entries(loops).slice(0, 3))('%s fails if the limit stops it for
   }),
 );
 
+test.each([false, true])('a slow queue outlasts a rebalance (it skips revoked records: %s)', (skips) =>
+  play(async (scene) => {
+    const times = { maxPollIntervalMs: 5_000, acknowledgementWarningMs: 3_000, heartbeatIntervalMs: 100 };
+    const consumer = explicit(scene, { maxUnacknowledgedRecords: 10, ...times });
+    let handled = 0;
+    const reading = loops.concatMap?.(consumer, async (record) => {
+      if (skips && !consumer.awaitsAcknowledgement(record)) return;
+      if (handled++ === 2) scene.groups.rebalance();
+      await scene.sleep(1_000);
+      consumer.acknowledge(record);
+    });
+    await scene.sleep(40_000);
+    await Promise.all([consumer.close(), reading]);
+    expect([handled, scene.committed, scene.warnings]).toEqual([skips ? 21 : 30, 20, []]);
+  }),
+);
+
 test('a paused consumer may stay at the limit', () =>
   play(async (scene) => {
     const consumer = explicit(scene, { maxUnacknowledgedRecords: 5, maxPollIntervalMs: 10_000 });

@@ -9,6 +9,7 @@ import { ConsumerRecord as ReadRecord } from './read-record.ts';
 
 const checkIntervalMs = 1_000;
 const logIntervalMs = 60_000;
+const noOldest = { ticket: undefined, sinceMs: 0 };
 
 /**
  * One delivery of a record. The record refers to its ticket, because the application may change its fields. The ticket
@@ -18,6 +19,7 @@ class Ticket implements Mark {
   readonly offset: bigint;
   readonly leaderEpoch: number;
   readonly of: UnacknowledgedRecords;
+  isAcknowledged = false;
 
   constructor({ offset, leaderEpoch }: Mark, of: UnacknowledgedRecords) {
     this.offset = offset;
@@ -83,7 +85,7 @@ export class Acknowledgements {
   /** In the order of delivery. An acknowledged record costs nothing, even behind a forgotten one. */
   readonly #tickets = new Set<Ticket>();
   /** A record that waits in a queue which advances is not forgotten, so its time starts when it is the oldest. */
-  #oldest: { readonly ticket: Ticket | undefined; readonly sinceMs: number } = { ticket: undefined, sinceMs: 0 };
+  #oldest: { readonly ticket: Ticket | undefined; readonly sinceMs: number } = noOldest;
   #stalledSinceMs: number | undefined;
   #checkAtMs = 0;
   #loggedMs = Number.NEGATIVE_INFINITY;
@@ -113,8 +115,12 @@ export class Acknowledgements {
   }
 
   acknowledge(given: object | readonly object[]): boolean {
-    if (!Array.isArray(given)) return this.#ticketOf(given).settle();
-    return given.map((record) => this.#ticketOf(record)).filter((ticket) => !ticket.settle()).length === 0;
+    if (!Array.isArray(given)) return this.#acknowledge(this.#ticketOf(given));
+    return given.map((record) => this.#ticketOf(record)).filter((ticket) => !this.#acknowledge(ticket)).length === 0;
+  }
+
+  awaits(record: object): boolean {
+    return this.#tickets.has(this.#ticketOf(record));
   }
 
   onAdded(ticket: Ticket): void {
@@ -165,9 +171,19 @@ export class Acknowledgements {
     for (const ticket of this.#tickets) ticket.settle();
   }
 
+  #acknowledge(ticket: Ticket): boolean {
+    const { isAcknowledged } = ticket;
+    ticket.isAcknowledged = true;
+    if (isAcknowledged || ticket.settle()) return !isAcknowledged;
+    // The application is still working through what it received before a rebalance, so it has forgotten nothing yet.
+    this.#oldest = noOldest;
+    this.#stalledSinceMs = undefined;
+    return false;
+  }
+
   #ticketOf(record: unknown): Ticket {
     const ticket = ReadRecord.ticketOf(Object(record)) as Ticket | undefined;
-    const usage = 'acknowledge takes the record objects that this consumer has returned, and no copies of them';
+    const usage = 'acknowledgements need the record objects that this consumer has returned, and no copies of them';
     mustBe(ticket?.of.consumer === this, usage);
     return ticket as Ticket;
   }

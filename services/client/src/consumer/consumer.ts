@@ -262,8 +262,12 @@ export class Consumer<K = Buffer, V = Buffer> {
    * revocation, a seek, a restarted loop or `close`.
    */
   acknowledge(records: ConsumerRecord<unknown, unknown> | readonly ConsumerRecord<unknown, unknown>[]): boolean {
-    if (this.#acknowledgements !== undefined) return this.#acknowledgements.acknowledge(records);
-    throw new IllegalStateError("acknowledge needs a consumer with acknowledgementMode: 'explicit'");
+    return this.#needAcknowledgements('acknowledge').acknowledge(records);
+  }
+
+  /** Returns whether `acknowledge` would count. A record that has waited in a queue can otherwise be skipped. */
+  awaitsAcknowledgement(record: ConsumerRecord<unknown, unknown>): boolean {
+    return this.#needAcknowledgements('awaitsAcknowledgement').awaits(record);
   }
 
   /**
@@ -476,6 +480,11 @@ export class Consumer<K = Buffer, V = Buffer> {
   /** Same as `close()`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #needAcknowledgements(call: string): Acknowledgements {
+    if (this.#acknowledgements !== undefined) return this.#acknowledgements;
+    throw new IllegalStateError(`${call} needs a consumer with acknowledgementMode: 'explicit'`);
   }
 
   #needGroup(call: string): ConsumerGroup {

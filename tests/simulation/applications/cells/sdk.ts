@@ -26,7 +26,7 @@ const ofProducers: EntryPoint['exempt'] = {
 };
 
 /** Deserializers, listeners, commit callbacks and acknowledgements take part in every way to read. */
-const ofConsumers = ['Client.consumer', ...of('Consumer', 'subscribe commitAsync acknowledge')];
+const ofConsumers = ['Client.consumer', ...of('Consumer', 'subscribe commitAsync acknowledge awaitsAcknowledgement')];
 
 export const sdk: Component = {
   kinds: ['producer', 'transactions', 'schedules', 'records', 'batches', 'run', 'mixed', 'exactly-once', 'worker'],

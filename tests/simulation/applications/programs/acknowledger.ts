@@ -1,16 +1,19 @@
+import type { Consumer } from '@naru/client';
 import type { AnyRecord, Input } from '../model/inputs.ts';
 import type { Program } from '../program.ts';
+
+type AcknowledgedConsumer = Pick<Consumer, 'acknowledge' | 'awaitsAcknowledgement'>;
 
 /** Acknowledges records at once, later, twice or never. A record is done only if the consumer has accepted that. */
 export class Acknowledger {
   readonly forgotten = new Set<Input>();
   readonly #program: Program;
-  readonly #acknowledge: (record: AnyRecord | AnyRecord[]) => boolean;
+  readonly #consumer: AcknowledgedConsumer;
   readonly #lateShare: number;
 
-  constructor(program: Program, consumer: { acknowledge(record: AnyRecord | AnyRecord[]): boolean }) {
+  constructor(program: Program, consumer: AcknowledgedConsumer) {
     this.#program = program;
-    this.#acknowledge = (record) => consumer.acknowledge(record);
+    this.#consumer = consumer;
     this.#lateShare = program.pick([0, 0.3, 1]);
   }
 
@@ -22,8 +25,12 @@ export class Acknowledger {
       return;
     }
     const now = (): void => {
-      if (this.#acknowledge(program.chance(0.5) ? record : [record])) input.isDone = true;
-      if (program.chance(0.1)) program.check(!this.#acknowledge(record), 'a second acknowledgement has no effect');
+      const isAwaited = this.#consumer.awaitsAcknowledgement(record);
+      const counts = this.#consumer.acknowledge(program.chance(0.5) ? record : [record]);
+      program.check(counts === isAwaited, 'an awaited acknowledgement counts', input.id);
+      input.isDone ||= counts;
+      if (program.chance(0.1))
+        program.check(!this.#consumer.acknowledge(record), 'a second acknowledgement has no effect');
     };
     if (program.chance(this.#lateShare)) void program.sleep(program.moment() / 5).then(now);
     else now();
