@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest';
 import type { ConsumerOptions } from '../client.ts';
 import type { ConsumerRecord } from '../consumer-record.ts';
 import { CommitFailedError, ConfigError, IllegalStateError } from '../errors.ts';
+import { fill } from '../testing/scripted-members.ts';
 import { ScriptedReading } from '../testing/scripted-reading.ts';
 import type { Consumer } from './consumer.ts';
 
@@ -160,6 +161,21 @@ test.each([false, true])('a slow queue outlasts a rebalance (it skips revoked re
     expect([handled, scene.committed, scene.warnings]).toEqual([skips ? 21 : 30, 20, []]);
   }),
 );
+
+test('commits pass the offsets that have no records', () =>
+  play(async (scene) => {
+    const log = scene.cluster.log('t', 0);
+    log.endOffset += 10;
+    fill(log, 2);
+    const consumer = explicit(scene, { enableAutoCommit: false });
+    const commit = () => consumer.commitSync().then(() => scene.committed);
+    const records: ConsumerRecord[] = [];
+    while (records.length < 22) records.push(...(await consumer.poll(5_000)));
+    consumer.acknowledge(records.splice(0, 20));
+    expect(await commit()).toBe(30);
+    consumer.acknowledge(records);
+    expect(await commit()).toBe(32);
+  }));
 
 test('a paused consumer may stay at the limit', () =>
   play(async (scene) => {

@@ -99,6 +99,8 @@ export class Reader {
     const [program, consumer] = [this.#program, this.#consumer];
     const handle = async (record: AnyRecord): Promise<void> => {
       const input = this.#inputs.receive('a pipeline', record);
+      // RxJS works through its queue without the SDK, which therefore cannot yield for it.
+      await program.sleep(0);
       await this.#handler.handle('records', record, [input]);
       this.#acknowledger?.acknowledge(record, input);
     };
