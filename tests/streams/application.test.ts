@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { Client, type Consumer } from '@naru/client';
 import { startCluster, type TestCluster } from '@naru/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -9,6 +10,7 @@ let client: Client;
 beforeAll(async () => {
   cluster = await startCluster({ brokers: 1 });
   client = new Client({ bootstrapServers: cluster.bootstrapServers, logger: false });
+  await createTopics('visits');
 });
 afterAll(async () => {
   await client.close();
@@ -115,7 +117,6 @@ test('an application does not start without its topics', async () => {
 });
 
 test('worker threads share the tasks, serve queries and report their errors', async () => {
-  await createTopics('visits');
   const module = new URL('./threaded-topology.ts', import.meta.url);
   const options = {
     applicationId: 'threaded',
@@ -137,4 +138,21 @@ test('worker threads share the tasks, serve queries and report their errors', as
   await write('visits', ['fatal']);
   expect(await ended).toBeInstanceOf(ProcessingError);
   expect(await ended).toMatchObject({ operator: 'parse', cause: { name: 'SyntaxError' } });
+});
+
+test('a worker thread reads a record again that fails after the call of close', async () => {
+  const settings = { applicationId: 'closing', bootstrapServers: cluster.bootstrapServers, logger: false } as const;
+  const module = new URL('./threaded-topology.ts', import.meta.url);
+  await using app = new Streams(module, { ...settings, consumer: { autoOffsetReset: 'latest' } });
+  await app.start();
+  const starts = await client.admin().listGroupOffsets('closing');
+  const channel = new BroadcastChannel('blocked');
+  const [[{ data: released }]] = await Promise.all([once(channel, 'message'), write('visits', ['blocking'])]);
+  channel.close();
+  const closed = app.close();
+  Atomics.store(released, 0, 1);
+  Atomics.notify(released, 0);
+  await closed;
+  const offsets = (await client.admin().listGroupOffsets('closing')).map(({ offset }) => offset);
+  expect([app.state, starts.length, offsets]).toEqual(['closed', 3, starts.map(({ offset }) => offset)]);
 });

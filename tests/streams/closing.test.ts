@@ -36,3 +36,68 @@ test('a write that the deadline interrupts is no failure of its record', async (
   await world.sim.complete(app.close({ timeoutMs: 0 }));
   expect(onProductionError).not.toHaveBeenCalled();
 });
+
+const numbers = Array.from({ length: 40 }, (_, i) => ({ partition: i % 2, key: `${i % 2}`, value: `${i}` }));
+const atLeastOnce = { processingGuarantee: 'at_least_once', cacheMaxBytes: 0, deadLetter: 'dead' } as const;
+
+test.each(['fail', 'never complete'])('close commits the records before calls that %s', async (outcome) => {
+  const world = await World.start(['in', 'out', 'dead']);
+  await world.write('in', ...numbers);
+  const [pool, calls] = [Promise.withResolvers<string>(), [] as string[]];
+  const counting = (call: (value: string) => Promise<string>) => () => {
+    const builder = new StreamsBuilder();
+    const counts = builder.stream('in', text).mapValues(call, { concurrency: 4 }).groupByKey(text).count();
+    counts.toStream().mapValues(String).to('out', text);
+    return builder.build();
+  };
+  const { app } = await world.run(
+    counting(async (value) => {
+      calls.push(value);
+      return Number(value) < 20 || Number(value) % 3 === 0 ? value : pool.promise;
+    }),
+    atLeastOnce,
+  );
+  await world.sim.runFor(500);
+  const [closed, started] = [app.close(), calls.length];
+  if (outcome === 'fail') pool.reject(new Error('the pool is closed'));
+  await world.sim.complete(closed);
+  expect([app.state, calls.length]).toEqual(['closed', started]);
+  await world.run(
+    counting(async (value) => value),
+    atLeastOnce,
+  );
+  await world.sim.runFor(1_000);
+  const counts = [0, 1].flatMap((key) => Array.from({ length: 20 }, (_, i) => `${key}=${i + 1}`));
+  expect([(await world.read('out')).sort(), await world.read('dead')]).toEqual([counts.sort(), []]);
+});
+
+test.each(['at_least_once', 'exactly_once_v2'] as const)(
+  'a processor that catches the errors of forward loses no record during close, with %s',
+  async (processingGuarantee) => {
+    const world = await World.start(['in', 'out', 'dead']);
+    const copying = (action: () => void) => () => {
+      const builder = new StreamsBuilder();
+      builder
+        .stream('in', text)
+        .process(({ forward }) => ({ process: (record) => void (async () => forward(record))().catch(() => {}) }))
+        .peek(action)
+        .to('out', text);
+      return builder.build();
+    };
+    const options = { processingGuarantee, deadLetter: 'dead' };
+    const { app } = await world.run(
+      copying(() => {
+        void app.close();
+        throw new Error('the pool is closed');
+      }),
+      options,
+    );
+    await world.write('in', { key: 'key', value: 'value' });
+    await world.run(
+      copying(() => {}),
+      options,
+    );
+    await world.sim.runFor(1_000);
+    expect([await world.read('out'), await world.read('dead')]).toEqual([['key=value'], []]);
+  },
+);

@@ -22,6 +22,16 @@ const places = {
   'the flush of a cache': (builder, slow) => keysOf(builder.stream('a', text).groupByKey().count(), slow),
   'the flush of expired windows': (builder, slow) =>
     keysOf(byMinute(builder.stream('a', text)), ({ key }) => slow(key)),
+  'the results of concurrent calls': (builder, slow) =>
+    builder
+      .stream('a', text)
+      .mapValues(async (value) => value, { concurrency: 32 })
+      .mapValues(slow),
+  'the flush of a cache to an asynchronous serializer': (builder, slow) => {
+    const keys = keysOf(builder.stream('a', text).groupByKey().count(), slow);
+    keys.to('b', { ...text, value: { ...text.value, serialize: async () => Buffer.of() } });
+    return keys;
+  },
   'the search for outliers': (builder, slow) => {
     const stream = builder.stream(['a', 'b'], { ...text, timestamp: ({ timestamp }) => slow(timestamp) });
     return keysOf(byMinute(stream.filter(({ key }) => key !== 'early')), ({ key }) => key);

@@ -14,6 +14,23 @@ export function withValue<K, V>({ key, timestamp, headers }: StreamRecord<K, unk
   return { key, value, timestamp, headers };
 }
 
+/** Copies bytes, which their owner may reuse. Other values stay shared: a function may rely on their identity. */
+export function ownBytes<T>(value: T): T {
+  if (!(value instanceof Uint8Array)) return value;
+  return (Buffer.isBuffer(value) ? Buffer.from(value) : value.slice()) as T;
+}
+
+export function ownHeaders<Content>(headers: readonly (readonly [string, Content])[]): [string, Content][] {
+  return headers.map(([name, content]) => [name, ownBytes(content)]);
+}
+
+/** Returns a record that shares neither its headers nor its bytes with the given one. */
+export function ownRecord<Given extends StreamRecord<unknown, unknown>>(record: Given): Given {
+  const { key, value, timestamp, headers } = record;
+  const copied = Array.isArray(headers) ? ownHeaders(headers) : headers;
+  return { ...record, key: ownBytes(key), value: ownBytes(value), timestamp, headers: copied };
+}
+
 /** A span of time in milliseconds since the epoch. */
 export interface Window {
   readonly start: number;

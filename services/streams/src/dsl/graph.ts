@@ -1,5 +1,6 @@
 import { TopologyError } from '../errors.ts';
 import { checkFixedPartitions } from '../topology/copartitioning.ts';
+import { hasRole } from '../topology/merged-updates.ts';
 import type { ReadOptions } from '../topology/options.ts';
 import { Topology } from '../topology/topology.ts';
 import { mergeRepartitions } from './merge-repartitions.ts';
@@ -69,6 +70,7 @@ export class Graph {
     for (const group of this.#copartitioned) topology.copartition(...group.map(({ name }) => name));
     checkFixedPartitions(topology);
     if (requireNames) rejectGeneratedNames(topology, this.#generatedNames);
+    for (const node of topology.nodes) if (node.kind === 'processor') node.isBuiltIn = !hasRole(node, 'custom');
     return topology;
   }
 

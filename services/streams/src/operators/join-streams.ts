@@ -63,8 +63,10 @@ export function joinStreams<K, L, R, Result>(
             left: closedEnd - windows.after,
             right: closedEnd - windows.before,
           }))
-            for (const one of found.values)
-              emitAlone({ ...record, key: found.key, timestamp: found.time }, one, found.side);
+            for (const one of found.values) {
+              const earlier = { key: found.key, value: one, timestamp: found.time, headers };
+              context.forBuffered?.(earlier, () => emitAlone(earlier, one, found.side));
+            }
         if (value === null) return context.drop(because.nullValue);
         if (key === null) return isOuter ? emitAlone(record, value, side) : context.drop(because.nullKey);
         const span = { from: Math.max(0, timestamp - before), to: timestamp + after };

@@ -41,7 +41,7 @@ export function joinWithTable<K, L, F, R, Result>(
       process: (record) => {
         if (record.value === null) context.drop(because.nullValue);
         else if (buffer === undefined || record.key === null) join(record);
-        else buffer.delay(record, join);
+        else buffer.delay(record, (due) => (due === record ? join(due) : context.forBuffered?.(due, () => join(due))));
       },
     };
   };

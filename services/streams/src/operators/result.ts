@@ -1,8 +1,9 @@
 import { isPromise } from '../awaitable.ts';
+import { ownBytes } from '../record.ts';
 
 /**
- * Validates the result of an application function. Otherwise a promise would be written as a value, and a missing
- * `return` would delete a row.
+ * Validates and takes the result of an application function. Otherwise a promise would be written as a value, and a
+ * missing `return` would delete a row.
  */
 export function resultOf<T>(result: T): T {
   if (isPromise(result)) {
@@ -12,5 +13,5 @@ export function resultOf<T>(result: T): T {
     );
   }
   if (result === undefined) throw new TypeError('the function returned undefined; return null if there is no value');
-  return result;
+  return ownBytes(result);
 }

@@ -18,18 +18,27 @@ export type Predicate<K, V> = (record: StreamRecord<K, V>) => boolean;
 /** Transforms a value. The whole record is passed as the second argument. */
 export type ValueMapper<K, V, R> = (value: V, record: StreamRecord<K, V>) => R;
 
-/** Creates an operator that calls a function for each record, and continues as soon as the result is available. */
+/**
+ * Creates an operator that calls a function for each record, and continues as soon as the result is available. It
+ * returns that result, so that the task can report an Observable.
+ */
 function calling<K, V, R, K2, V2>(
   call: (record: StreamRecord<K, V>) => Awaitable<R>,
   goOn: (result: R, record: StreamRecord<K, V>, forward: (record: StreamRecord<K2, V2>) => void) => void,
 ): ProcessorSupplier<K, V, K2, V2> {
-  return ({ forward }) => ({
-    process: (record) => {
-      const result = call(record);
-      if (!isPromise(result)) return goOn(result, record, forward);
-      return Promise.resolve(result).then((resolved) => goOn(resolved, record, forward));
-    },
-  });
+  return ({ forward }) => {
+    const finish = (result: R, record: StreamRecord<K, V>): R => {
+      goOn(result, record, forward);
+      return result;
+    };
+    return {
+      process: (record) => {
+        const result = call(record);
+        if (!isPromise(result)) return finish(result, record);
+        return Promise.resolve(result).then((resolved) => finish(resolved, record));
+      },
+    };
+  };
 }
 
 /** Forwards the records for which the predicate returns `wanted`. */

@@ -67,18 +67,21 @@ export function aggregateSessions<K, V, A>(
         const start = Math.min(timestamp, ...found.map((session) => session.key.window.start));
         const end = Math.max(timestamp, ...found.map((session) => session.key.window.end));
         if (end <= closedEnd) return context.drop(because.closedWindow);
-        // A session that consists only of the record's own timestamp is not replaced.
-        for (const session of start === end ? [] : found) {
-          const change = { newValue: null, oldValue: session.value };
-          results.write({ key: session.key, value: change, timestamp: session.timestamp, headers: [] });
-        }
-        // `merge` may modify its arguments, which were just forwarded as old values.
+        // `merge` may modify its arguments, which are forwarded as old values.
         const values = found.map(({ value }) => results.copy(value));
         const merged = values.reduce<A | null>(
           (all, value) => resultOf(plan.merge(all, value)),
           resultOf(plan.aggregation.initial()),
         );
         const newValue = resultOf(plan.aggregation.add(merged, record));
+        // A session that consists only of the record's own timestamp is not replaced.
+        const replaced = start === end ? [] : found;
+        // A record that fails and is skipped must not delete the sessions of other records.
+        if (replaced.length > 0) results.checkValue(newValue);
+        for (const session of replaced) {
+          const change = { newValue: null, oldValue: session.value };
+          results.write({ key: session.key, value: change, timestamp: session.timestamp, headers: [] });
+        }
         const oldValue = start === end ? (found[0]?.value ?? null) : null;
         results.set({ ...record, headers: [] }, { start, end }, { newValue, oldValue }, end);
       },

@@ -10,7 +10,7 @@ import type { TableWriter } from './table.ts';
 import { lastClosedEnd, lastExpiredEnd } from './window-lifetime.ts';
 import type { WindowedStore, WindowedTable } from './windowed-table.ts';
 
-type Copying<A> = { copy(value: A): A };
+type Copying<A> = { copy(value: A): A; checkValue(value: A | null): void };
 
 /** Defines how the results of windows are computed and forwarded. */
 export interface WindowRules<K, V, A> {
@@ -94,6 +94,11 @@ export class WindowResults<K, V, A> {
   /** Returns a value that a function may modify without changing the old value of an update. */
   copy(value: A): A {
     return this.#rules.table.preserved(value, () => this.#store.copy(value));
+  }
+
+  /** Throws if the store cannot serialize the value. */
+  checkValue(value: A | null): void {
+    this.#store.checkValue(value);
   }
 
   set({ key, headers }: StreamRecord<K, V>, window: Window, change: Change<A>, timestamp: number): void {

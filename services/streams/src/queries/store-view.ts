@@ -1,3 +1,4 @@
+import { ownBytes } from '../record.ts';
 import { InvalidQueryError } from './errors.ts';
 import type { PageRequest, QueriedRow, QueryOptions, StoreLocation, StoreView } from './options.ts';
 import { QueriedStore } from './queried-store.ts';
@@ -15,7 +16,7 @@ export function storeView<K, V>(source: QuerySource, name: string, options: Quer
     check(key, false);
     return (await store.page({ key, asOf }, options)).rows[0];
   };
-  async function* rows(request: PageRequest<K> = {}): AsyncIterable<QueriedRow<K, V>> {
+  async function* rows(request: PageRequest<K>): AsyncIterable<QueriedRow<K, V>> {
     let after: string | undefined;
     do {
       const page = await store.page({ ...request, after }, options);
@@ -23,11 +24,14 @@ export function storeView<K, V>(source: QuerySource, name: string, options: Quer
       after = page.next;
     } while (after !== undefined);
   }
+  // The rows are read later, when the caller may have changed its request.
+  const range = (request: PageRequest<K> = {}) =>
+    rows({ ...request, from: ownBytes(request.from), to: ownBytes(request.to) });
   return {
     row,
     get: async (key, asOf) => (await row(key, asOf))?.value,
-    range: rows,
-    all: rows,
+    range,
+    all: range,
     async *fetch(key, times) {
       check(key, true);
       yield* rows({ ...times, key }) as ReturnType<StoreView<K, V>['fetch']>;

@@ -1,19 +1,34 @@
 import type { DeserializeContext, SerializeContext } from '@naru/client';
-import { type Awaitable, andThen, isPromise } from '../awaitable.ts';
+import { copyOfBytes, mayShareBytes } from '@naru/client/internal';
+import { type Awaitable, isPromise } from '../awaitable.ts';
+import { ownBytes, ownHeaders } from '../record.ts';
+import { type Serialization, takeResult } from './reused-memory.ts';
 import type { AsyncDeserializer, AsyncSerializer } from './serde-of.ts';
 
 /** `isReadBack` tells a serializer that the application itself deserializes the bytes, and expects the same value. */
-export type WriteContext = SerializeContext & { readonly isReadBack?: boolean };
+export type WriteContext = SerializeContext & { readonly isReadBack?: boolean } & Partial<
+    Pick<Serialization, 'turnIfDue'>
+  >;
 
-/** Serializes a key or value for a topic. Null is never passed to the serializer. */
+/** Serializes a key or value, and takes the bytes and headers that the serializer may reuse. It never receives null. */
 export function serialized<T>(
   serializer: AsyncSerializer<T>,
   value: T | null,
   context: WriteContext,
 ): Awaitable<Buffer | null> {
   if (value === null) return null;
-  const bytes = serializer.serialize(value, context);
-  return Buffer.isBuffer(bytes) ? bytes : andThen(bytes, (result) => asBuffer(result, context));
+  if (!mayShareBytes(serializer)) return serializer.serialize(value, context) as Buffer;
+  const { headers, turnIfDue } = context;
+  const call = (isRepeated: boolean): Awaitable<Uint8Array | null> => {
+    const result = serializer.serialize(value, isRepeated ? { ...context, headers: [...headers] } : context);
+    if (isPromise(result)) takeHeaders(headers);
+    return result;
+  };
+  const take = (bytes: Uint8Array | null): Buffer | null => {
+    takeHeaders(headers);
+    return copyOfResult(bytes, context);
+  };
+  return takeResult(serializer, { call, take, turnIfDue });
 }
 
 /** Deserializes a key or value of a topic. Null is never passed to the deserializer. */
@@ -22,7 +37,9 @@ export function deserialized<T>(
   bytes: Buffer | null,
   context: DeserializeContext,
 ): Awaitable<T | null> {
-  return bytes === null ? null : deserializer.deserialize(bytes, context);
+  if (bytes === null) return null;
+  const value = deserializer.deserialize(bytes, context);
+  return value === bytes ? value : ownBytes(value);
 }
 
 /** Like `serialized`, for state, which cannot wait for a promise. */
@@ -30,13 +47,14 @@ export function toBytes<T>(serializer: AsyncSerializer<T>, value: T | null, cont
   return synchronous(serialized(serializer, value, context), context);
 }
 
-/** Like `deserialized`, for state, which cannot wait for a promise. */
+/** Like `deserialized`, for state. It passes a copy, because the bytes may be a cursor or a changelog record. */
 export function fromBytes<T>(
   deserializer: AsyncDeserializer<T>,
   bytes: Buffer | null,
   context: DeserializeContext,
 ): T | null {
-  return synchronous(deserialized(deserializer, bytes, context), context);
+  const own = mayShareBytes(deserializer) ? copyOfBytes(bytes) : bytes;
+  return synchronous(deserialized(deserializer, own, context), context);
 }
 
 /** Explains how to avoid an asynchronous serde in a store. */
@@ -53,9 +71,13 @@ function synchronous<T>(result: Awaitable<T>, { topic, part }: Omit<DeserializeC
   throw new TypeError(`the ${part} serde of ${topic} returned a promise, but ${synchronousSerdeHint(part)}`);
 }
 
-function asBuffer(bytes: Uint8Array | null, { topic, part }: SerializeContext): Buffer | null {
-  if (bytes === null) return null;
-  if (ArrayBuffer.isView(bytes)) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+function takeHeaders(headers: SerializeContext['headers']): void {
+  if (headers.length > 0) Object.assign(headers, ownHeaders(headers));
+}
+
+function copyOfResult(bytes: Uint8Array | null, { topic, part }: SerializeContext): Buffer | null {
+  if (bytes === null || Buffer.isBuffer(bytes)) return copyOfBytes(bytes);
+  if (ArrayBuffer.isView(bytes)) return copyOfBytes(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
   const found = bytes === undefined ? 'undefined' : `a value of type ${typeof bytes}`;
   throw new TypeError(`the ${part} serializer of ${topic} returned ${found}: it must return a Uint8Array or null`);
 }

@@ -53,6 +53,10 @@ export abstract class LoggedStore<Key, K, V, Kept extends KeyedRows> implements 
     return this.codec.value(this.codec.valueBytes(value)) as V;
   }
 
+  checkValue(value: V | null): void {
+    this.codec.valueBytes(value);
+  }
+
   restore({ key, value, timestamp }: RestoredChange): void {
     write(this.rows, key, value, timestamp);
   }

@@ -1,12 +1,19 @@
 import { notPromise } from '../awaitable.ts';
 import { messageOf, ProcessingError } from '../errors.ts';
+import { ownRecord } from '../record.ts';
 import { StateDirectoryError } from '../stores/engine/errors.ts';
-import type { ErrorHandlers, Failure } from './failures.ts';
+import type { ErrorHandlers, Failure, FailurePolicy } from './failures.ts';
 import type { TaskHost, TaskRecord } from './task-host.ts';
 
 export type Handler = Exclude<keyof ErrorHandlers, 'deadLetter'>;
 
-/** An error handler has requested reprocessing from the last commit. */
+/** A source record with the operator at which its processing has stopped. */
+export interface Unfinished extends Pick<Failure, 'operator' | 'source'> {
+  /** True if the operator has not received the record yet. */
+  readonly isWaiting?: boolean;
+}
+
+/** A failure after which the records are processed again from the last commit. */
 export class RetriedError extends ProcessingError {}
 
 /** An error message can contain the whole record, and must not make a dead letter too large. */
@@ -17,32 +24,44 @@ const verbs = { onDeserializationError: 'read', onProcessingError: 'processed', 
 /** Applies the application's error handlers to the failed records of a task. */
 export class FailureHandling {
   skippedRecords = 0;
+  /** Prevents the next commit, even if a processor has caught it from `forward`. */
+  retried: RetriedError | undefined;
   readonly #host: TaskHost;
+  readonly #rewind: (failed: Unfinished) => boolean;
 
-  constructor(host: TaskHost) {
+  /** `rewind` returns false if the task cannot commit the records before a failed one. */
+  constructor(host: TaskHost, rewind: (failed: Unfinished) => boolean) {
     this.#host = host;
+    this.#rewind = rewind;
   }
 
-  /** Returns if the record is skipped. Otherwise throws an error that names the operator. */
-  handle(handler: Handler, thrown: unknown, place: Pick<Failure, 'operator' | 'source' | 'record'>): void {
+  /** Returns if the record is skipped or will be read again. Otherwise throws an error that names the operator. */
+  handle(handler: Handler, thrown: unknown, place: Unfinished & Pick<Failure, 'record'>): void {
     // A downstream operator has already handled the first kind of error. The second is not caused by the record.
     if (thrown instanceof ProcessingError || thrown instanceof StateDirectoryError) throw thrown;
     const { taskId, handlers } = this.#host;
     // A broker's error has no stack trace or contents that would lead to the record.
     const source = handler === 'onProductionError' && place.record === undefined ? place.source : undefined;
     const failure = { ...place, taskId, error: new ProcessingError(place.operator, thrown, source) };
-    const action = this.#decide(handler, failure);
-    if (action === 'retry') throw new RetriedError(place.operator, thrown);
-    if (action !== 'skip') throw failure.error;
-    if (handlers.deadLetter !== undefined) this.#host.send(deadLetter(handlers.deadLetter, failure, this.#host.now()));
-    this.#count(handler, failure);
+    const { [handler]: policy = handlers.deadLetter === undefined ? 'fail' : 'skip' } = handlers;
+    // During a shutdown, the application may have closed what its functions need, so the error is not the record's.
+    const action = policy !== 'fail' && this.#host.isClosing?.() ? 'rewind' : this.#decide(handler, policy, failure);
+    if (action === 'fail') throw failure.error;
+    if (action === 'skip') this.#skip(handler, failure);
+    else if (action === 'rewind' && this.#rewind(place))
+      this.#host.warn(fieldsOf(failure), 'a record has failed during the shutdown, and will be read again');
+    else {
+      this.retried = new RetriedError(place.operator, thrown);
+      throw this.retried;
+    }
   }
 
-  #decide(handler: Handler, failure: Failure): string {
-    const { [handler]: policy, deadLetter: topic } = this.#host.handlers;
+  #decide(handler: Handler, policy: FailurePolicy<string>, failure: Failure): string {
+    if (typeof policy !== 'function') return policy;
     try {
-      if (typeof policy !== 'function') return policy ?? (topic === undefined ? 'fail' : 'skip');
-      const action = notPromise(policy(failure), handler);
+      const { source, record } = failure;
+      const copy = { ...failure, source: source && ownRecord(source), record: record && ownRecord(record) };
+      const action = notPromise(policy(copy), handler);
       if (['skip', 'fail', 'retry'].includes(action)) return action;
       const message = `${handler} returned ${action} instead of an action such as 'skip' or 'fail'`;
       throw new TypeError(`${message} for this error: ${failure.error.message}`, { cause: failure.error.cause });
@@ -52,13 +71,18 @@ export class FailureHandling {
   }
 
   /** Logs the 1st, 2nd, 4th, … failure, so that a topic full of bad records does not flood the log. */
-  #count(handler: Handler, { operator, taskId, source, error }: Failure): void {
+  #skip(handler: Handler, failure: Failure): void {
+    const topic = this.#host.handlers.deadLetter;
+    if (topic !== undefined) this.#host.send(deadLetter(topic, failure, this.#host.now()));
     const skipped = ++this.skippedRecords;
     if (!Number.isInteger(Math.log2(skipped))) return;
-    const place = source && { topic: source.topic, partition: source.partition, offset: String(source.offset) };
-    const fields = { operator, taskId, ...place, skipped };
-    this.#host.warn({ ...fields, err: error.cause }, `skipped a record that cannot be ${verbs[handler]}`);
+    this.#host.warn({ ...fieldsOf(failure), skipped }, `skipped a record that cannot be ${verbs[handler]}`);
   }
+}
+
+function fieldsOf({ operator, taskId, source, error }: Failure): object {
+  const place = source && { topic: source.topic, partition: source.partition, offset: String(source.offset) };
+  return { operator, taskId, ...place, err: error.cause };
 }
 
 /** The headers are the same as in Java (KIP-1034). */

@@ -1,7 +1,7 @@
 import { type Duration, milliseconds } from '../duration.ts';
 import type { Schedule } from '../topology/processor.ts';
 
-interface Punctuation extends Schedule {
+interface Punctuation {
   readonly interval: number;
   readonly call: (time: number) => void;
   next: number;
@@ -15,14 +15,9 @@ export class Punctuations {
   add(given: Duration, first: (interval: number) => number, call: (time: number) => void): Schedule {
     const interval = milliseconds(given);
     if (interval === 0) throw new RangeError('a function cannot be scheduled every 0 ms: specify a positive interval');
-    const punctuation = {
-      interval,
-      call,
-      next: first(interval),
-      cancel: () => void this.#scheduled.delete(punctuation),
-    };
+    const punctuation = { interval, call, next: first(interval) };
     this.#scheduled.add(punctuation);
-    return punctuation;
+    return { cancel: () => void this.#scheduled.delete(punctuation) };
   }
 
   /** Whether `runNext` would call a function. */

@@ -2,7 +2,7 @@ import type { ConsumerRecord } from '@naru/client';
 import { Fifo } from '@naru/runtime';
 import { type Awaitable, isPromise, notPromise, withBoth } from '../awaitable.ts';
 import { messageOf } from '../errors.ts';
-import type { StreamRecord } from '../record.ts';
+import { ownRecord, type StreamRecord } from '../record.ts';
 import { deserialized } from '../serialization/bytes.ts';
 import type { SourceNode } from '../topology/node.ts';
 import { Pending, serdeCallsMax } from './pending.ts';
@@ -29,6 +29,8 @@ export interface QueuedRecord {
 export interface QueueHost {
   /** How far a timestamp may be ahead of the wall clock. */
   readonly aheadMaxMs: number;
+  /** Whether an error handler or a dead letter may need a record as it was read. */
+  readonly keepsOriginals?: boolean;
   now(): number;
   /** Pauses `lookAhead` until its next call. */
   readonly isTurnOver?: (() => boolean) | undefined;
@@ -191,10 +193,10 @@ export class RecordQueue {
   }
 
   #deserialize(origin: SourceRecord): Awaitable<AnyRecord> {
-    const { topic, timestamp, headers } = origin;
+    const { topic, key, value, timestamp, headers } = this.#host.keepsOriginals ? ownRecord(origin) : origin;
     return withBoth(
-      deserialized(this.source.key, origin.key, { topic, part: 'key', headers }),
-      () => deserialized(this.source.value, origin.value, { topic, part: 'value', headers }),
+      deserialized(this.source.key, key, { topic, part: 'key', headers }),
+      () => deserialized(this.source.value, value, { topic, part: 'value', headers }),
       (key, value) => ({ key, value, timestamp, headers }),
     );
   }

@@ -12,6 +12,8 @@ export interface EarlierSteps {
 /** Decides whether a node may process a record while earlier ones are not finished. */
 export interface RunAhead {
   mayRun(openCalls: number, earlier: EarlierSteps): boolean;
+  /** Whether a concurrent node has all the calls that it may have. */
+  isFull(openCalls: number): boolean;
 }
 
 /** Returns the maximum number of unfinished steps in a task. */
@@ -30,6 +32,7 @@ export function runAheadRules(nodes: readonly TopologyNode[]): ReadonlyMap<strin
     const sharers = nodes.filter((other) => sharesStore(node, other)).map(({ name }) => name);
     const before = [...new Set([...node.parents, ...sharers].flatMap(withAncestors))];
     return {
+      isFull: (openCalls) => openCalls > 1 && openCalls >= concurrencyOf(node),
       mayRun: (openCalls, { waiting, called }) =>
         openCalls < concurrencyOf(node) &&
         !waiting.has(node.name) &&

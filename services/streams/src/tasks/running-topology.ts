@@ -1,7 +1,7 @@
 import { isPromise, notPromise } from '../awaitable.ts';
 import { ProcessingError } from '../errors.ts';
 import { reportOption } from '../option-checks.ts';
-import type { StreamRecord } from '../record.ts';
+import { ownRecord, type StreamRecord } from '../record.ts';
 import { StateDirectoryError } from '../stores/engine/errors.ts';
 import type { CurrentRecord, StoreChange, StoreDefinition } from '../stores/store-definition.ts';
 import type { TaskState } from '../stores/task-state.ts';
@@ -10,7 +10,7 @@ import type { ProcessorNode, SinkNode, TopicOf, TopologyNode } from '../topology
 import type { ProcessorContext } from '../topology/processor.ts';
 import type { Topology } from '../topology/topology.ts';
 import { DropLog } from './drop-log.ts';
-import { FailureHandling } from './failure-handling.ts';
+import { FailureHandling, type Unfinished } from './failure-handling.ts';
 import { withProgressHeader } from './progress-header.ts';
 import { Punctuations } from './punctuations.ts';
 import { type RunAhead, runAheadRules, stepsMaxOf } from './run-ahead.ts';
@@ -43,9 +43,13 @@ export class RunningTopology {
   /** The progress in each merged topic that the task writes. */
   readonly progress = new Map<string, TaskProgress>();
   isCommitRequested = false;
+  /** Topic → the offset of the first record that was started, but must be read again. */
+  readonly rewound = new Map<string, bigint>();
+  /** The nodes that no store or custom processor precedes. True for those that are neither themselves. */
+  readonly #stateless = new Map<string, boolean>();
   readonly #parts: TaskParts;
   readonly #children = new Map<string, RunningNode[]>();
-  readonly #closers: (() => void)[] = [];
+  readonly #closers: (() => unknown[])[] = [];
   readonly #closed = new AbortController();
 
   constructor(parts: TaskParts, streamTime: number, metadata: Map<string, number>) {
@@ -54,7 +58,7 @@ export class RunningTopology {
     this.streamTime = streamTime;
     this.metadata = metadata;
     this.stepQueue = new StepQueue(stepsMaxOf(nodes), () => host.wake());
-    this.failures = new FailureHandling(host);
+    this.failures = new FailureHandling(host, (failed) => this.rewind(failed));
     this.sends = new SendQueue(host);
     this.drops = new DropLog(host);
     this.#attachStores();
@@ -75,25 +79,50 @@ export class RunningTopology {
     return topology.internalTopics.has(topic) ? `${host.applicationId}-${topic}` : topic;
   }
 
+  /**
+   * Gives up the unfinished records, so that the finished ones can be committed. Returns false if one has reached
+   * an operator with state, which may have released other records for it.
+   */
+  rewind(...failed: readonly Unfinished[]): boolean {
+    const unfinished = [...failed, ...this.stepQueue.unfinished, ...this.sends.unfinished];
+    const { mayRewind, mergedTopics } = this.#parts.host;
+    const sources = unfinished.flatMap(({ operator, source, isWaiting }) => {
+      const isRepeatable = isWaiting ? this.#stateless.has(operator) : this.#stateless.get(operator);
+      return isRepeatable && source !== undefined && !mergedTopics?.has(source.topic) ? [source] : [];
+    });
+    if (!mayRewind || sources.length < unfinished.length) return false;
+    for (const { topic, offset } of sources)
+      if (offset <= (this.rewound.get(topic) ?? offset)) this.rewound.set(topic, offset);
+    this.stepQueue.clear();
+    this.sends.clear();
+    return true;
+  }
+
+  /** Closes all processors, and then throws the error of the first that has failed. */
   close(): void {
     this.#closed.abort();
-    for (const close of this.#closers.splice(0)) close();
+    const errors = this.#closers.splice(0).flatMap((close) => close());
+    if (errors.length > 0) throw errors[0];
   }
 
   #start(node: TopologyNode, runAhead: RunAhead | undefined): void {
     const { name } = node;
+    const subject = `the function of ${name}`;
+    if (node.parents.every((parent) => this.#stateless.get(parent)))
+      this.#stateless.set(name, node.kind !== 'processor' || (node.stores.size === 0 && node.isBuiltIn === true));
     const handler = node.kind === 'sink' ? 'onProductionError' : 'onProcessingError';
     const running: RunningNode = {
       name,
       runAhead,
       process: () => {},
+      onResult: (result) => this.#parts.host.observables?.check(result, subject),
       onError: (error, record, { origin }) =>
         this.failures.handle(handler, error, { operator: name, source: origin, record }),
       processedRecords: 0,
       openCalls: 0,
     };
     if (node.kind === 'processor') running.process = this.#processor(node, running);
-    else running.process = node.kind === 'sink' ? this.#sink(node, running) : this.#forwardFrom(running);
+    else running.process = node.kind === 'sink' ? this.#sink(node, running) : this.#forwardFrom(running, false);
     this.nodes.set(name, running);
     for (const parent of node.parents) this.#children.get(parent)?.push(running);
   }
@@ -106,7 +135,14 @@ export class RunningTopology {
       signal: this.#closed.signal,
       metadata: this.metadata,
       mayMergeUpdates: () => mayMergeUpdates(this.#parts.topology, node),
-      forward: this.#forwardFrom(running),
+      forBuffered: (record, work) => {
+        try {
+          work();
+        } catch (error) {
+          this.failures.handle('onProcessingError', error, { operator: node.name, source: undefined, record });
+        }
+      },
+      forward: this.#forwardFrom(running, !node.isBuiltIn),
       store: (wanted: string | StoreDefinition) =>
         this.#storeFor(node, typeof wanted === 'string' ? wanted : wanted.name) as never,
       schedule: this.#scheduleFor(running),
@@ -124,7 +160,14 @@ export class RunningTopology {
     if (typeof notPromise(processor, 'the function that creates the processor')?.process !== 'function')
       throw new TypeError("the function that creates the processor must return an object with a method 'process'");
     const warn = (err: unknown): void => host.warn({ operator: node.name, err }, 'failed to close the processor');
-    if (processor.close !== undefined) this.#closers.push(() => void Promise.resolve(processor.close?.()).catch(warn));
+    this.#closers.push(() => {
+      try {
+        Promise.resolve(processor.close?.()).catch(warn);
+        return [];
+      } catch (error) {
+        return [error];
+      }
+    });
     return processor.process.bind(processor);
   }
 
@@ -155,37 +198,48 @@ export class RunningTopology {
 
   #sink(node: SinkNode, running: RunningNode): RunningNode['process'] {
     const { host, topology } = this.#parts;
-    const { topic } = node;
+    const [{ topic }, { turnIfDue }] = [node, host];
     const fixed = typeof topic === 'string' && {
       topic: this.fullName(topic),
       isReadBack: topology.internalTopics.has(topic),
+      turnIfDue,
     };
     const merged = fixed && host.mergedTopics?.get(fixed.topic);
     const progress = merged && (this.progress.get(merged.name) ?? new TaskProgress(merged));
     if (progress) this.progress.set(progress.topic.name, progress);
     return (record) => {
       const cause = this.stepQueue.cause as Cause;
-      const target = fixed || { topic: chosenTopic(topic as TopicOf<unknown, unknown>, record), isReadBack: false };
+      const target = fixed || {
+        topic: chosenTopic(topic as TopicOf<unknown, unknown>, record),
+        isReadBack: false,
+        turnIfDue,
+      };
       const sent = progress
         ? withProgressHeader(record, progress.advance(record.timestamp, cause), progress.topic)
         : record;
       const written = sinkRecord(node, target, sent, cause.origin);
       if (this.sends.isIdle && !isPromise(written)) host.send(written);
-      else this.sends.add(written, (error) => running.onError(error, record, cause));
+      else {
+        const place = { operator: node.name, source: cause.origin };
+        this.sends.add(written, place, (error) => running.onError(error, record, cause));
+      }
     };
   }
 
-  #forwardFrom({ name }: RunningNode): ProcessorContext['forward'] {
+  /** With `isReused`, the node may change a record that it has forwarded. So may a child before its siblings run. */
+  #forwardFrom({ name }: RunningNode, isReused: boolean): ProcessorContext['forward'] {
     const { stepQueue } = this;
     const children: RunningNode[] = [];
     this.#children.set(name, children);
     return (given, child) => {
       const record = isComplete(given) ? given : this.#completed(given);
-      if (child === undefined) for (const node of children) stepQueue.forward(name, node, record);
+      if (child === undefined)
+        for (const node of children)
+          stepQueue.forward(name, node, isReused || children.length > 1 ? ownRecord(record) : record);
       else {
         const node = children.find((one) => one.name === child);
         if (node === undefined) throw new TypeError(`${name} has no child ${child}`);
-        stepQueue.forward(name, node, record);
+        stepQueue.forward(name, node, isReused ? ownRecord(record) : record);
       }
     };
   }

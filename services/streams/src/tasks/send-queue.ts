@@ -1,10 +1,12 @@
 import { Fifo } from '@naru/runtime';
 import { type Awaitable, isPromise } from '../awaitable.ts';
+import type { Unfinished } from './failure-handling.ts';
 import { Pending, serdeCallsMax } from './pending.ts';
 import type { TaskHost, TaskRecord } from './task-host.ts';
 
 interface Waiting {
   readonly result: Pick<Pending<TaskRecord>, 'outcome'>;
+  readonly place: Unfinished;
   readonly onError: (error: unknown) => void;
 }
 
@@ -30,11 +32,19 @@ export class SendQueue {
     return this.#waiting.length >= serdeCallsMax;
   }
 
+  get unfinished(): Unfinished[] {
+    return Array.from(this.#waiting, ({ place }) => place);
+  }
+
+  clear(): void {
+    this.#waiting.clear();
+  }
+
   /** `onError` is called by `advance` if the promise rejects. */
-  add(record: Awaitable<TaskRecord>, onError: Waiting['onError']): void {
+  add(record: Awaitable<TaskRecord>, place: Unfinished, onError: Waiting['onError']): void {
     this.isAsynchronous ||= isPromise(record);
     const result = isPromise(record) ? new Pending(record, () => this.#host.wake()) : { outcome: { value: record } };
-    this.#waiting.push({ result, onError });
+    this.#waiting.push({ result, place, onError });
   }
 
   /** Sends the leading records that are serialized. */

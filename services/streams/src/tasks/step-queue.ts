@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { StreamRecord } from '../record.ts';
 import { isPromise } from '../topology/processor.ts';
+import type { Unfinished } from './failure-handling.ts';
 import type { SourceRecord } from './record-queue.ts';
 import type { RunAhead } from './run-ahead.ts';
 
@@ -13,6 +14,8 @@ export interface RunningNode {
   readonly runAhead: RunAhead | undefined;
   /** Returns a promise if processing is still in progress. */
   process: (record: AnyRecord) => unknown;
+  /** Receives the awaited result of `process`. */
+  readonly onResult: (result: unknown) => void;
   /** Handles an error from `process`. Throws unless the record is skipped. */
   readonly onError: (error: unknown, record: AnyRecord, cause: Cause) => void;
   processedRecords: number;
@@ -69,7 +72,7 @@ export class StepQueue {
   #record: AnyRecord | undefined;
   /** The node of that call. */
   #node: RunningNode | undefined;
-  /** True if the last `advance` left a step waiting that is eligible to run ahead. New records would only wait too. */
+  /** True if the last `advance` was interrupted, or left a concurrent node with a waiting step or no free call. */
   #hasBacklog = false;
   /** True if the most recent record was started by `beginAlone`. No record is accepted until the queue is idle. */
   #isAlone = false;
@@ -101,6 +104,19 @@ export class StepQueue {
 
   get cause(): Cause | undefined {
     return this.#cause ?? this.#openCall()?.cause;
+  }
+
+  get unfinished(): Unfinished[] {
+    return this.#steps.map(({ node, cause, state }) => ({
+      operator: node.name,
+      source: cause.origin,
+      isWaiting: state === 'waiting',
+    }));
+  }
+
+  /** Discards the unfinished steps. The outcomes of their promises are ignored. */
+  clear(): void {
+    this.#steps.length = 0;
   }
 
   /** Whether one of these nodes has an unfinished step. */
@@ -158,8 +174,8 @@ export class StepQueue {
     else this.#listed.push(stepOf(to, record, cause));
   }
 
-  /** Runs all steps that are not blocked. */
-  advance(): void {
+  /** Runs the steps that are not blocked. Once `isTurnOver`, the results of finished calls wait for the next call. */
+  advance(isTurnOver?: () => boolean): void {
     const steps = this.#steps;
     const earlier = { waiting: new Set<string>(), called: new Set<string>() };
     this.#hasBacklog = false;
@@ -167,13 +183,17 @@ export class StepQueue {
       const step = steps[index] as Step;
       const { node, record, cause, state } = step;
       if (state === 'done') replace(steps, index, step.next);
-      else if (index === 0 && state === 'waiting') replace(steps, 0, this.#runNow(node, record, cause) ?? []);
-      else if (index === 0 && state === 'failed') {
+      else if (index === 0 && state === 'waiting') {
+        replace(steps, 0, this.#runNow(node, record, cause) ?? []);
+        this.#hasBacklog = steps.length > 0 && isTurnOver?.() === true;
+        if (this.#hasBacklog) return;
+      } else if (index === 0 && state === 'failed') {
         step.state = 'done';
         node.onError(step.error, record, cause);
       } else if (state === 'waiting' && node.runAhead?.mayRun(node.openCalls, earlier)) this.#runEarly(step);
       else {
-        this.#hasBacklog ||= state === 'waiting' && node.runAhead !== undefined;
+        this.#hasBacklog ||=
+          node.runAhead !== undefined && (state === 'waiting' || node.runAhead.isFull(node.openCalls));
         earlier[state === 'waiting' ? 'waiting' : 'called'].add(node.name);
         index++;
       }
@@ -203,7 +223,7 @@ export class StepQueue {
       if (isPromise(result)) {
         this.#listed ??= [];
         this.#listed.push(this.#await(stepOf(node, record, cause), result));
-      }
+      } else if (typeof result === 'object') node.onResult(result);
     } catch (error) {
       node.onError(error, record, cause);
     } finally {
@@ -221,8 +241,9 @@ export class StepQueue {
     step.node.processedRecords++;
     try {
       const result = stepOfCall.run(step, step.node.process, step.record);
-      if (isPromise(result)) this.#await(step, result);
-      else step.state = 'done';
+      if (isPromise(result)) return void this.#await(step, result);
+      step.node.onResult(result);
+      step.state = 'done';
     } catch (error) {
       step.state = 'failed';
       step.error = error;
@@ -242,7 +263,10 @@ export class StepQueue {
     step.state = 'called';
     step.node.openCalls++;
     promise.then(
-      () => settle('done'),
+      (result) => {
+        settle('done');
+        step.node.onResult(result);
+      },
       (error) => settle('failed', error),
     );
     return step;

@@ -96,10 +96,12 @@ export class StreamTask {
     const source = this.#sourceOf(topic);
     if (source === undefined) throw new RangeError(`the task does not read the topic ${topic}`);
     const { topology, host } = this.#parts;
-    const { onDeserializationError = 'fail', deadLetter } = host.handlers;
+    const { onDeserializationError = 'fail', onProcessingError, onProductionError, deadLetter } = host.handlers;
+    const policies = [onDeserializationError, onProcessingError, onProductionError];
     const hasHandler = onDeserializationError !== 'fail' || deadLetter !== undefined;
     const queue = new RecordQueue(source, {
       aheadMaxMs: aheadMaxOf(topology, source, host.maxTimestampAhead, hasHandler),
+      keepsOriginals: deadLetter !== undefined || policies.some((policy) => typeof policy === 'function'),
       now: () => host.now(),
       isTurnOver: host.isTurnOver,
       onReady: (ready) => {
@@ -147,7 +149,7 @@ export class StreamTask {
   /** Continues processing after promises have settled. */
   advance(): void {
     if (!this.isBusy) return;
-    this.running.stepQueue.advance();
+    this.running.stepQueue.advance(this.#parts.host.isTurnOver);
     this.running.sends.advance();
     if (this.#hasProcessed) this.#punctuate('stream-time', this.running.streamTime);
   }
@@ -157,7 +159,7 @@ export class StreamTask {
     const punctuations = this.running.punctuations['wall-clock'];
     punctuations.follow(now);
     this.#punctuate('wall-clock', now);
-    return !punctuations.isDue(now);
+    return !punctuations.isDue(now) || this.#parts.host.isClosing?.() === true;
   }
 
   /** Flushes the caches. Returns true if all started records have finished, so that they can be committed. */
@@ -165,7 +167,8 @@ export class StreamTask {
     const { state, host } = this.#parts;
     if (!this.isBusy) this.#flushSteps ??= state.flushSteps(() => this.isBusy);
     // After a promise, the remaining updates are only queued.
-    while (this.#flushSteps?.next().done === false) if (!this.isBusy && host.isTurnOver?.()) return false;
+    while (this.#flushSteps?.next().done === false)
+      if (this.running.stepQueue.isIdle && host.isTurnOver?.()) return false;
     this.#flushSteps = undefined;
     if (!this.isBusy) return true;
     this.advance();
@@ -216,7 +219,7 @@ export class StreamTask {
 
   #punctuate(clock: 'stream-time' | 'wall-clock', now: number): void {
     const punctuations = this.running.punctuations[clock];
-    while (punctuations.isDue(now) && !this.isBusy) punctuations.runNext(now);
+    while (punctuations.isDue(now) && !this.isBusy && !this.#parts.host.isClosing?.()) punctuations.runNext(now);
   }
 
   #sourceOf(topic: string): SourceNode | undefined {

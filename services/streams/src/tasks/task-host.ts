@@ -1,4 +1,5 @@
 import type { SerializeContext } from '@naru/client';
+import type { ObservableResults } from '@naru/client/internal';
 import type { ErrorHandlers } from './failures.ts';
 import type { SourceRecord } from './record-queue.ts';
 
@@ -48,6 +49,13 @@ export interface TaskHost {
   readonly preview?: { isWhole(topic: string): boolean } | undefined;
   /** Whether long work must pause. The host then gives the task another turn. */
   readonly isTurnOver?: () => boolean;
+  /** The same for work between promises, which resumes in a later turn of the event loop. */
+  readonly turnIfDue?: () => Promise<void> | undefined;
+  readonly observables?: Pick<ObservableResults, 'check'>;
+  /** True from the call of `close`. */
+  isClosing?(): boolean;
+  /** Whether the offsets of a task may go back to records that have had some of their effects. */
+  readonly mayRewind?: boolean;
   /** Accepts a record for a topic without blocking. */
   send(record: TaskRecord): void;
   /** Undefined if there is no global store with this name. */

@@ -1,6 +1,6 @@
-import type { ConsumedHeader } from '@naru/client';
+import { copyOfContent } from '@naru/client/internal';
 import { type Awaitable, isPromise, withBoth } from '../awaitable.ts';
-import type { StreamRecord } from '../record.ts';
+import { ownHeaders, type StreamRecord } from '../record.ts';
 import { deserialized, serialized } from '../serialization/bytes.ts';
 import type { AsyncDeserializer, AsyncSerializer } from '../serialization/serde-of.ts';
 import type { ProducedRecord } from '../tasks/task-host.ts';
@@ -23,6 +23,9 @@ interface TopicWriter {
 
 const textOrBytes: AsyncSerializer<never> = { serialize: (value: Uint8Array | string) => Buffer.from(value as string) };
 const bytes: AsyncDeserializer<never> = { deserialize: (read) => read as never };
+
+/** Returns a copy of the content, as a consumer would read it. */
+export const asRead = (record: ProducedRecord) => copyOfContent(record as Parameters<typeof copyOfContent>[0]);
 
 /** An input topic of the topology under test. */
 export class TestInputTopic<K, V> {
@@ -54,7 +57,7 @@ export class TestInputTopic<K, V> {
     const topic = this.#topic;
     for (const record of records) {
       const { key = null, value = null, timestamp = this.#writer.now(), headers: given = [] } = record;
-      const headers = given.map(([name, content]): [string, typeof content] => [name, content]);
+      const headers = ownHeaders(given);
       this.#writer.write(
         withBoth(
           serialized(this.#key, key, { topic, part: 'key', headers }),
@@ -118,12 +121,10 @@ export class TestOutputTopic<K, V> {
           'With asynchronous serdes or functions, await driver.settled() first',
       );
     const { topic, timestamp } = record;
-    const headers = record.headers.map(
-      ([name, value]): ConsumedHeader => [name, value === null ? null : Buffer.from(value)],
-    );
+    const { key, value, headers } = asRead(record);
     return withBoth(
-      deserialized(this.#key, record.key, { topic, part: 'key', headers }),
-      () => deserialized(this.#value, record.value, { topic, part: 'value', headers }),
+      deserialized(this.#key, key, { topic, part: 'key', headers }),
+      () => deserialized(this.#value, value, { topic, part: 'value', headers }),
       (key, value) => ({ key, value, timestamp, headers }),
     );
   }

@@ -1,4 +1,6 @@
+import process from 'node:process';
 import type { ClientLogger } from '@naru/client';
+import { ObservableResults } from '@naru/client/internal';
 import { Fifo } from '@naru/runtime';
 import { isSetting } from '../application/settings.ts';
 import { isPromise } from '../awaitable.ts';
@@ -16,7 +18,7 @@ import { StreamTask } from '../tasks/stream-task.ts';
 import type { ProducedRecord, TaskHost } from '../tasks/task-host.ts';
 import type { Topology } from '../topology/topology.ts';
 import { type FlushSchedule, flushesOf } from './flush-schedule.ts';
-import { TestInputTopic, TestOutputTopic } from './test-topics.ts';
+import { asRead, TestInputTopic, TestOutputTopic } from './test-topics.ts';
 
 /** Options of `TopologyTestDriver`. */
 export interface TestDriverOptions extends ErrorHandlers {
@@ -78,6 +80,7 @@ export class TopologyTestDriver {
   readonly #cacheMaxBytes: number;
   /** True if the caches are flushed after every step until the next input record. */
   #isFlushing = true;
+  #isClosed = false;
   /** True if no flush follows the last input record yet. */
   #hasSkippedFlush = false;
   /** Undefined if a flush follows every record. */
@@ -97,6 +100,8 @@ export class TopologyTestDriver {
     this.#wallClockTime = wallClockTime;
     this.#cacheMaxBytes = cacheMaxBytes;
     this.#isFlushDue = flush === undefined || flush === 'each-record' ? undefined : flushesOf(flush);
+    const warn: TaskHost['warn'] = (fields, message) => (logger || undefined)?.warn(fields, message);
+    const error: TaskHost['warn'] = logger === undefined ? (_, message) => process.emitWarning(message) : warn;
     const host: TaskHost = {
       applicationId,
       taskId: '0_0',
@@ -106,7 +111,9 @@ export class TopologyTestDriver {
       globalStore: (name) => this.#globalState.store(name),
       now: () => this.#wallClockTime,
       wake: () => this.#wake(),
-      warn: (fields, message) => (logger || undefined)?.warn(fields, message),
+      warn,
+      observables: new ObservableResults({ error }, () => 0),
+      isClosing: () => this.#isClosed,
     };
     const { nodes, globals } = topology;
     const place = (isCaching: boolean) => ({ applicationId, storage: memoryStorage(), isCaching });
@@ -203,8 +210,10 @@ export class TopologyTestDriver {
     return opened as Store;
   }
 
-  /** Closes the processors. */
+  /** Closes the processors. Records that wait for a promise to settle do not start. */
   close(): void {
+    this.#isClosed = true;
+    this.#inputs.clear();
     this.#task.close();
     this.#global.close();
   }
@@ -230,11 +239,11 @@ export class TopologyTestDriver {
     return this.#global.reads(topic) || this.#task.reads(topic);
   }
 
-  #enqueue({ topic, key, value, timestamp, headers }: ProducedRecord): void {
+  #enqueue(written: ProducedRecord): void {
+    const { topic, timestamp } = written;
     const offset = this.#offsets.get(topic) ?? 0n;
     this.#offsets.set(topic, offset + 1n);
-    const read = headers.map(([name, value]) => [name, value === null ? null : Buffer.from(value)] as const);
-    const record = { topic, partition: 0, offset, key, value, timestamp, headers: read };
+    const record = { topic, partition: 0, offset, timestamp, ...asRead(written) };
     if (this.#global.reads(topic)) this.#global.apply(record);
     else this.#task.add(record);
   }

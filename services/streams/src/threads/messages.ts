@@ -14,6 +14,7 @@ export interface ThreadStart {
   readonly settings: Settings;
   readonly thread: number;
   readonly directory: SharedStateDirectory;
+  readonly closing: Int32Array;
 }
 
 export interface Call {
@@ -44,7 +45,7 @@ export interface PackedError {
 const causesMax = 8;
 
 export function packError(thrown: unknown, depth = 0): PackedError {
-  const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+  const error = thrown instanceof Error ? thrown : new Error(topologyErrors.messageOf(thrown));
   const plain = Object.entries(error).filter(([, value]) => !['object', 'function', 'symbol'].includes(typeof value));
   const { name, message, stack, cause } = error;
   return {

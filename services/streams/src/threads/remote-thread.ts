@@ -17,12 +17,13 @@ export class RemoteThread implements StreamThread {
   #end: { readonly error: unknown } | undefined;
 
   constructor(module: URL, context: ThreadContext) {
-    const { settings, thread, directory } = context;
+    const { settings, thread, directory, closing } = context;
     const start: ThreadStart = {
       module: module.href,
       settings: forThreads(settings),
       thread,
       directory: directory.shared,
+      closing,
     };
     this.#context = context;
     this.#worker = new NodeWorker(threadProgram, { eval: true, workerData: { naruStreams: start } })

@@ -9,7 +9,7 @@ import type { StreamThread } from './stream-thread.ts';
 const replaceMs = 1_000;
 export const closeTimeoutMs = 30_000;
 
-export interface SupervisorParts extends Omit<ThreadContext, 'thread' | 'onStatus'> {
+export interface SupervisorParts extends Omit<ThreadContext, 'thread' | 'onStatus' | 'closing'> {
   readonly createThread: (context: ThreadContext) => StreamThread;
   /** The status of a thread has changed. */
   readonly onChange: () => void;
@@ -28,6 +28,7 @@ export class Supervisor {
   /** Includes the threads that have ended, and are leaving their group. */
   readonly #open = new Set<StreamThread>();
   readonly #stop = new AbortController();
+  readonly #closing = new Int32Array(new SharedArrayBuffer(4));
   #failure: { readonly error: unknown } | undefined;
 
   constructor(parts: SupervisorParts) {
@@ -46,6 +47,7 @@ export class Supervisor {
   }
 
   stop(timeoutMs: number): void {
+    Atomics.store(this.#closing, 0, 1);
     this.#stop.abort();
     // A thread that cannot be reached has failed, and its `run` reports the cause.
     for (const thread of this.#open) thread.stop(timeoutMs).catch(() => {});
@@ -82,7 +84,7 @@ export class Supervisor {
       onChange();
     };
     const live: LiveThread = {
-      thread: createThread({ ...shared, thread: number, onStatus }),
+      thread: createThread({ ...shared, thread: number, closing: this.#closing, onStatus }),
       status: { state: 'rebalancing', active: [], standby: [], hosts: new Map(), problems: [] },
     };
     this.live.add(live);

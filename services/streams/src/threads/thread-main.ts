@@ -20,7 +20,8 @@ import('node:worker_threads').then(async ({ workerData: { naruStreams } }) => {
 
 if (workerData?.naruStreams !== undefined) workerData.naruStreams.serve = serve;
 
-async function serve({ module, settings, thread, directory }: ThreadStart, loaded: TopologyModule): Promise<void> {
+async function serve(start: ThreadStart, loaded: TopologyModule): Promise<void> {
+  const { module, settings, thread, directory, closing } = start;
   const topology = await topologyOf(module, loaded);
   let worker: Worker | undefined;
   parentPort?.on('message', async ({ id, method, argv }: Call) => {
@@ -29,6 +30,7 @@ async function serve({ module, settings, thread, directory }: ThreadStart, loade
         topology,
         settings: withExports(settings, loaded),
         thread,
+        closing,
         directory: new StateDirectory(directory),
         runtime: createClientRuntime(),
         logger: { debug: logAs('debug'), info: logAs('info'), warn: logAs('warn'), error: logAs('error') },

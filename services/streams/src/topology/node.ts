@@ -37,6 +37,8 @@ export interface ProcessorNode {
   readonly supplier: ProcessorSupplier<unknown, unknown, unknown, unknown>;
   /** The maximum number of concurrent asynchronous calls. */
   readonly concurrency?: number | undefined;
+  /** Set for the DSL's own processors, which never change a record that they have forwarded. @internal */
+  isBuiltIn?: boolean;
 }
 
 /** Chooses the topic of a record. */

@@ -30,6 +30,8 @@ export interface ProcessorContext<K = unknown, V = unknown, Stores = Record<neve
   readonly metadata: Map<string, number>;
   /** Whether the processor's table may hold back updates in its cache. @internal */
   mayMergeUpdates?(): boolean;
+  /** Runs work for an earlier, buffered record, so that its failure does not skip the current one. @internal */
+  forBuffered?(record: StreamRecord<unknown, unknown>, work: () => void): void;
   /** Forwards a record to all children, or to the named child. */
   forward(record: StreamRecord<K, V>, child?: string): void;
   /** Returns a store that is connected to the processor, by name or definition. */

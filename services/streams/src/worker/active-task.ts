@@ -10,7 +10,7 @@ import { StreamTask } from '../tasks/stream-task.ts';
 import type { TaskHost, TaskRecord } from '../tasks/task-host.ts';
 import { positionOf, type ReadChangelog, type Restoration } from './restoration.ts';
 import { TaskInput } from './task-input.ts';
-import type { ThreadContext } from './thread-context.ts';
+import { isClosing, type ThreadContext } from './thread-context.ts';
 
 export interface ActiveTaskParts {
   readonly group: TaskGroup;
@@ -103,18 +103,19 @@ export class ActiveTask {
     const { task, inputs } = this;
     if (!task.isBusy && !task.isReading) this.#progressAtMs = startMs;
     task.advance();
-    const mayStart = !this.isDraining && task.punctuate(clock.wallMs());
-    const count = mayStart ? this.#process(startMs, turnMs, inputs.length > 1 ? inputs : [], this.gate) : 0;
+    this.isDraining ||= inputs.some((input) => input.needsStart && input.lag !== undefined);
+    const mayStart = !this.isDraining && !task.isFlushing && task.punctuate(clock.wallMs());
+    const count = mayStart ? this.#process(startMs, turnMs, false) : 0;
     for (const input of inputs) input.regulate();
     if (count > 0) this.#measure(count, (clock.monotonicMs() - startMs) / count);
     this.#warnIfStuck();
     return count;
   }
 
-  /** Takes a turn in which no partition waits for the unfetched records of another. */
+  /** Takes a turn in which no partition waits for the unfetched records of another, even during a shutdown. */
   processBuffered(turnMs: number): void {
     this.task.advance();
-    this.#process(this.#context.runtime.clock.monotonicMs(), turnMs, []);
+    this.#process(this.#context.runtime.clock.monotonicMs(), turnMs, true);
   }
 
   /**
@@ -122,6 +123,8 @@ export class ActiveTask {
    * the group reject the transaction of an instance that has lost the task.
    */
   async offsets(): Promise<OffsetToCommit[]> {
+    const { retried } = this.task.running.failures;
+    if (retried !== undefined) throw retried;
     const next = await Promise.all(this.inputs.map((input) => input.checkpoint()));
     const hasMoved = this.inputs.some(({ committed }, index) => committed !== next[index]!.offset);
     if (!this.hasSent && !this.#hasProcessed && !hasMoved) return [];
@@ -157,9 +160,11 @@ export class ActiveTask {
     this.#hasProcessed = false;
   }
 
-  #process(startMs: number, turnMs: number, synchronized: readonly TaskInput[], gate?: InputGate): number {
+  #process(startMs: number, turnMs: number, isHandOver: boolean): number {
     const { clock } = this.#context.runtime;
     const { task, mergedInputs } = this;
+    const gate = isHandOver ? undefined : this.gate;
+    const synchronized = isHandOver || this.inputs.length === 1 ? [] : this.inputs;
     for (const input of mergedInputs) input.refill();
     if (this.inputs.every(isEmpty)) {
       for (const input of this.inputs) input.rest();
@@ -171,7 +176,8 @@ export class ActiveTask {
       input.isIncomplete && (task.next === undefined || input.mayPrecede(task.next));
     let count = 0;
     gate?.update();
-    while (gate?.admits(task.next?.origin, startMs) !== false && !awaited.some(blocks) && task.processNext()) {
+    while (gate?.admits(task.next?.origin, startMs) !== false && !awaited.some(blocks)) {
+      if ((!isHandOver && isClosing(this.#context)) || !task.processNext()) break;
       this.#hasProcessed = true;
       for (const input of mergedInputs) input.refill();
       count++;

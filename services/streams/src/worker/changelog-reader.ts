@@ -10,9 +10,10 @@ import {
 } from '@naru/client';
 import { EventLoopShare } from '@naru/client/internal';
 import { sleep } from '@naru/runtime';
+import { RetriedError } from '../tasks/failure-handling.ts';
 import { isRecoverable } from './recoverable-errors.ts';
 import type { ChangelogBounds, ReadChangelog, Restoration } from './restoration.ts';
-import { type ThreadContext, turnMs } from './thread-context.ts';
+import { isClosing, type ThreadContext, turnMs } from './thread-context.ts';
 
 /** A poll that finds only transaction markers does not return early, and a changelog often ends with a marker. */
 const pollMs = { restoring: 20, following: 200 };
@@ -143,7 +144,7 @@ export class ChangelogReader {
     const share = EventLoopShare.of(this.#context.runtime);
     this.#isReading = true;
     try {
-      while (this.#readings.size > 0) {
+      while (this.#readings.size > 0 && !isClosing(this.#context)) {
         await this.#poll(share).catch((error) => this.#recover(error));
         await share.turn(turnMs);
       }
@@ -166,6 +167,7 @@ export class ChangelogReader {
     // Only these records reach the application's functions. Other readings could begin again during a pause.
     for (const record of global) {
       if (share.remainingMs <= 0) await share.turn(turnMs);
+      if (isClosing(this.#context)) return;
       reading = this.#readings.get(keyOf(record));
       reading?.restoration.apply(reading.changelog, record);
     }
@@ -197,6 +199,8 @@ export class ChangelogReader {
 
   async #recover(error: unknown): Promise<void> {
     if (this.#readings.size === 0) return;
+    if (error instanceof RetriedError)
+      return this.#context.logger.warn({ err: error }, 'the record will be read again');
     if (isRecoverable(error)) return sleep(this.#context.runtime.timers, retryMs);
     // A changelog that was deleted and created again leaves its reader without a position.
     const isMisplaced = error instanceof OffsetOutOfRangeError || error instanceof NoOffsetForPartitionError;

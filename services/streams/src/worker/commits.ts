@@ -14,6 +14,8 @@ const outboxRecordsMax = 100_000;
 /** The minimum interval at which an idle thread flushes its caches. */
 const idleFlushMs = 100;
 const drainPollMs = 5;
+/** A longer flush continues after the next poll, so that the thread stays in its group. */
+const flushMsMax = 250;
 /** How often an awaited task commits with at-least-once. In a backlog, it depends on a commit's duration. */
 const reportMs = { min: 100, max: 5_000, perCommitMs: 20 };
 /** A partition with this lag has a backlog, rather than a fetch in progress. */
@@ -31,7 +33,7 @@ export class Commits {
   readonly #purge: Purge;
   /** When the last commit of an awaited task began and ended. It begins with the wait for the task's promises. */
   readonly #reports = new WeakMap<ActiveTask, { readonly startMs: number; readonly endMs?: number }>();
-  /** Tasks that have used a promise. They send only when they commit, so that the transaction never waits for them. */
+  /** Tasks with a promise or a long flush. They send only when they commit, so no transaction waits for them. */
   readonly #asynchronous = new Set<string>();
   #output: Output;
   #status: 'new' | 'ready' | 'abandoned' = 'new';
@@ -82,7 +84,7 @@ export class Commits {
     for (const active of tasks) {
       const mustFlush = active.task.isFlushing || (isFlushDue && active.state.cacheBytes > 0);
       if (mustFlush && (await this.#flush([active])).length === 0 && isFull) active.isDraining = true;
-      if (isExactlyOnce && active.task.isAsynchronous) this.#asynchronous.add(active.id);
+      if (isExactlyOnce && (active.task.isAsynchronous || active.task.isFlushing)) this.#asynchronous.add(active.id);
     }
     const sending = tasks.filter(({ id }) => !this.#asynchronous.has(id));
     for (const active of sending) if (active.outbox.length > 0) await this.#output.write(active);
@@ -116,8 +118,12 @@ export class Commits {
   async commitNow(tasks: readonly ActiveTask[], leaving: readonly ActiveTask[], waitMs: number): Promise<boolean> {
     const awaited = tasks.filter((active) => leaving.includes(active) || this.#isInTransaction(active));
     const deadlineMs = this.#nowMs() + waitMs;
-    while ((await this.#flush(awaited)).length < awaited.length && this.isReady && this.#nowMs() < deadlineMs)
+    const isOpen = async (): Promise<boolean> => (await this.#flush(awaited, Infinity)).length < awaited.length;
+    while ((await isOpen()) && this.isReady && this.#nowMs() < deadlineMs) {
       await sleep(this.#context.runtime.timers, drainPollMs);
+      await EventLoopShare.of(this.#context.runtime).turn(turnMs);
+    }
+    if (leaving.filter(({ task }) => task.isBusy && task.running.rewind()).length > 0) await isOpen();
     return this.isReady && this.#commit(tasks);
   }
 
@@ -151,6 +157,7 @@ export class Commits {
       active.task.running.isCommitRequested = false;
       await this.#output.write(active);
     }
+    if (ready.some(({ hasSent }) => hasSent)) await this.#output.settle();
     const offsets = await Promise.all(ready.map((active) => active.offsets()));
     if (offsets.flat().length > 0 || ready.some(({ hasSent }) => hasSent)) {
       await this.#output.commit(offsets.flat(), this.#consumer);
@@ -163,14 +170,15 @@ export class Commits {
     return true;
   }
 
-  /** Flushes the caches in as many turns as that takes. Returns the tasks that wait for no promise. */
-  async #flush(tasks: readonly ActiveTask[]): Promise<ActiveTask[]> {
+  /** Flushes the caches in several turns. Returns the tasks that have finished, and wait for no promise. */
+  async #flush(tasks: readonly ActiveTask[], limitMs = flushMsMax): Promise<ActiveTask[]> {
+    const deadlineMs = this.#nowMs() + limitMs;
     const flushed: ActiveTask[] = [];
     for (const active of tasks) {
       do {
         if (active.task.isFlushing) await EventLoopShare.of(this.#context.runtime).turn(turnMs);
         if (active.task.flush()) flushed.push(active);
-      } while (active.task.isFlushing && this.isReady);
+      } while (active.task.isFlushing && this.isReady && this.#nowMs() < deadlineMs);
     }
     return flushed;
   }

@@ -93,11 +93,16 @@ export class Output {
     }
   }
 
-  /** Resolves when all records are written and the offsets are committed. */
+  /** Outside of a transaction, waits until all records are written. A rejection may change the offsets to commit. */
+  async settle(): Promise<void> {
+    if (this.#isExactlyOnce) return;
+    for (await this.#producer.flush(); this.#rejections.length > 0; await this.#producer.flush()) await this.check();
+  }
+
+  /** Call `settle` first. */
   async commit(offsets: readonly OffsetToCommit[], consumer: Consumer): Promise<void> {
     this.#partitions.clear();
     if (this.#isExactlyOnce) return this.#commitTransaction(offsets, consumer);
-    for (await this.#producer.flush(); this.#rejections.length > 0; await this.#producer.flush()) await this.check();
     if (offsets.length > 0) await consumer.commitSync(offsets);
   }
 

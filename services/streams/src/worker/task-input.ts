@@ -23,6 +23,7 @@ export class TaskInput {
   protected readonly consumer: Consumer;
   protected readonly settings: Settings;
   protected lastAddedOffset = -1n;
+  readonly #startsAtEnd: boolean;
   #isPaused = false;
   /** The size of the largest record since the queue was empty. */
   #recordBytes = 0;
@@ -36,11 +37,16 @@ export class TaskInput {
     this.committed = offset;
     this.consumer = consumer;
     this.settings = settings;
+    this.#startsAtEnd = (this.queue.source.offsetReset ?? settings.consumer.autoOffsetReset) === 'latest';
     if (offset !== undefined) consumer.seek(this.place, offset);
-    else if ((this.queue.source.offsetReset ?? settings.consumer.autoOffsetReset) === 'latest')
-      consumer.seekToEnd([this.place]);
+    else if (this.#startsAtEnd) consumer.seekToEnd([this.place]);
     else consumer.seekToBeginning([this.place]);
     consumer.resume([this.place]);
+  }
+
+  /** Until the start position is committed, a restart would move to a later end and skip records. */
+  get needsStart(): boolean {
+    return this.#startsAtEnd && this.committed === undefined;
   }
 
   /** The number of unprocessed records, or undefined before the first fetch. */
@@ -119,7 +125,8 @@ export class TaskInput {
    */
   async checkpoint(): Promise<Checkpoint> {
     const { firstOffset, last } = this.queue;
-    if (firstOffset !== undefined) return { offset: firstOffset };
+    const next = this.task.running.rewound.get(this.place.topic) ?? firstOffset;
+    if (next !== undefined) return { offset: next };
     if (this.lag !== undefined) return { offset: await this.consumer.position(this.place) };
     return { offset: last === undefined ? this.committed : last.offset + 1n };
   }

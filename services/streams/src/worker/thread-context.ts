@@ -42,6 +42,8 @@ export interface ThreadContext {
   /** The number of the thread, starting at 1. */
   readonly thread: number;
   readonly directory: StateDirectory;
+  /** Becomes 1 in the call of `close`. A message would reach a worker thread only after it has started more records. */
+  readonly closing: Int32Array;
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'random'>;
   readonly logger: ClientLogger;
   readonly onStatus: (status: ThreadStatus) => void;
@@ -50,3 +52,7 @@ export interface ThreadContext {
 
 /** The slice of the event loop that a thread asks for. Each slice also polls and sends, so a shorter one is slower. */
 export const turnMs = 10;
+
+export function isClosing({ closing }: ThreadContext): boolean {
+  return Atomics.load(closing, 0) === 1;
+}

@@ -1,5 +1,5 @@
 import { Client, type ConsumerRecord } from '@naru/client';
-import { EventLoopShare } from '@naru/client/internal';
+import { EventLoopShare, ObservableResults } from '@naru/client/internal';
 import { sleep, type Timer } from '@naru/runtime';
 import type { Membership, MembershipListener, TaskAssignment } from '../assignment/member.ts';
 import { type Metric, metricsOf, timings } from '../metrics/metric.ts';
@@ -16,7 +16,7 @@ import { memberReport } from './member-report.ts';
 import { isGroupError, isRecoverable } from './recoverable-errors.ts';
 import { TaskManager } from './task-manager.ts';
 import { activeTaskMetrics, restorationMetrics } from './task-metrics.ts';
-import { type Problem, type ThreadContext, turnMs } from './thread-context.ts';
+import { isClosing, type Problem, type ThreadContext, turnMs } from './thread-context.ts';
 
 /** The maximum wait of a poll, because timed work is due even when no records arrive. */
 const pollMs = 50;
@@ -37,6 +37,7 @@ export class Worker implements MembershipListener {
   readonly #commits: Commits;
   readonly #share: EventLoopShare;
   readonly #processed: Sensor;
+  readonly #observables: ObservableResults;
   readonly #checkClock: () => void;
   #hosts: TaskAssignment['hosts'] = new Map();
   /** Undefined if the tasks have changed since the last report. */
@@ -60,11 +61,16 @@ export class Worker implements MembershipListener {
       return isOver;
     };
     const plan = orderPlan(context.topology, settings.applicationId);
+    this.#observables = new ObservableResults(logger, () => runtime.clock.monotonicMs());
     const host = {
       applicationId: settings.applicationId,
       handlers: settings,
       maxTimestampAhead: settings.maxTimestampAhead,
       mergedTopics: plan,
+      observables: this.#observables,
+      isClosing: () => isClosing(context),
+      turnIfDue: () => this.#share.turnIfDue(),
+      mayRewind: !settings.isExactlyOnce,
       globalStore: (name: string) => this.#globals.state?.store(name),
       now: () => runtime.clock.wallMs(),
       wake,
@@ -273,7 +279,10 @@ export class Worker implements MembershipListener {
     const { active, standby, running, open } = this.#tasks;
     for (const id of standby) if (open.get(id)?.restoration?.isCaughtUp) this.#membership.caughtUp(id);
     const isReady = this.#commits.isReady && !this.#membership.isRebalancing && running.length === active.size;
-    const state = isReady ? 'running' : 'rebalancing';
+    const state =
+      isReady && running.every(({ inputs }) => !inputs.some(({ needsStart }) => needsStart))
+        ? 'running'
+        : 'rebalancing';
     const problems = this.#problems();
     const summary = [state, ...problems.map(({ reason }) => reason)].join();
     if (summary === this.#reportedState) return;
@@ -283,10 +292,12 @@ export class Worker implements MembershipListener {
 
   #problems(): Problem[] {
     const stuck = this.#tasks.running.filter(({ isStuck }) => isStuck);
+    const { reason } = this.#observables;
     const cause = 'a promise has not settled for max.poll.interval.ms';
     return [
       ...stuck.map(({ id }) => ({ taskId: id, reason: `task ${id} is stuck: ${cause}` })),
       ...this.#order.problems,
+      ...(reason === undefined ? [] : [{ reason }]),
     ];
   }
 }
