@@ -30,6 +30,13 @@ const faultsOf070: readonly Fault[] = [
 ];
 
 const faultsOf080: readonly Fault[] = [
+  ['Streams writes the later content of a reused buffer', 12, /VIOLATED: a result has the content of its call.*b'#+'/],
+  ['Streams restores the later content of a reused buffer', 90, /VIOLATED: a restored store has the rows/],
+  [
+    'Streams writes dead letters while it closes',
+    308,
+    /VIOLATED: only a failed record becomes a dead letter.*the pool is closed/,
+  ],
   ['a loop over batches does not commit its start position', 16, /VIOLATED: the start position is committed/],
   ['run starts records while the client closes a worker', 269, /VIOLATED: no record starts after the call of close/],
   [

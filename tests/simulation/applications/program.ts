@@ -8,7 +8,7 @@ import { cellName, type Rule } from './rules.ts';
 import type { Stage } from './stage.ts';
 
 /** The code under test, which may come from another checkout. */
-export type Sdk = typeof client & Pick<typeof streams, 'Streams' | 'StreamsBuilder'> & { readonly connect: Connect };
+export type Sdk = typeof client & Omit<typeof streams, 'serdes'> & { readonly connect: Connect };
 
 export const ignore = (): void => {};
 

@@ -10,6 +10,7 @@ import { producerProgram } from './programs/producers.ts';
 import { scheduleProgram } from './programs/schedules.ts';
 import { sinkProgram } from './programs/sinks.ts';
 import { sourceProgram } from './programs/sources.ts';
+import { storesProgram } from './programs/stores.ts';
 import { streamsProgram } from './programs/streams.ts';
 import { transactionProgram } from './programs/transactions.ts';
 import { workerProgram } from './programs/workers.ts';
@@ -29,6 +30,7 @@ const programs = {
   streams: streamsProgram,
   source: sourceProgram,
   sink: sinkProgram,
+  stores: storesProgram,
 } satisfies Record<string, (program: Program) => Promise<void>>;
 
 export type Kind = keyof typeof programs;
@@ -38,8 +40,7 @@ export const kindOf = (seed: number): Kind => kinds[seed % kinds.length] as Kind
 /** Loads the SDK of a checkout. The broker and the model are always those of this checkout. */
 export async function loadSdk(root = join(import.meta.dirname, '../../..')): Promise<Sdk> {
   const load = (name: string) => import(pathToFileURL(join(root, 'services', name, 'src/index.ts')).href);
-  const { Streams, StreamsBuilder } = await load('streams');
-  return { ...(await load('client')), Streams, StreamsBuilder, connect: await loadConnect(root) };
+  return { ...(await load('streams')), ...(await load('client')), connect: await loadConnect(root) };
 }
 
 /** Runs the program of a seed on a new cluster. */

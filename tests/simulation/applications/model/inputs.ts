@@ -34,8 +34,6 @@ export interface Input {
   wasChanged?: boolean;
   /** A callback has replaced the value, so the model does not know it. */
   isReplaced?: boolean;
-  /** A function of Streams has changed its argument, which shares its bytes and headers with the dead letter. */
-  sharesChanges?: boolean;
 }
 
 const firstPartLength = 4;
@@ -144,7 +142,7 @@ export class Inputs {
       const key = input === undefined || input.key === null ? null : this.#keys.serialize(input.key, context);
       const isOriginal =
         `${letter.value}` === textOf(input?.id) && letter.key?.join() === key?.join() && this.find(letter) === input;
-      this.#program.check(isOriginal || !!input?.sharesChanges, 'a dead letter has the original content', letter);
+      this.#program.check(isOriginal, 'a dead letter has the original content', letter);
       if (input === undefined) continue;
       this.checkLetter(input, letter.headers.join(' '));
       input.isDone = true;

@@ -1,10 +1,12 @@
 import type { KStream, Streams, StreamsOptions, Topology } from '@naru/streams';
+import { andThen } from '../../../../services/streams/src/awaitable.ts';
 import { type Behaviour, careless, listener } from '../callbacks.ts';
 import { watched } from '../calls.ts';
 import { type Input, Inputs, isBelow, skip } from '../model/inputs.ts';
 import { ignore, type Program } from '../program.ts';
 import { groupId, session } from '../stage.ts';
 import { type Closable, clientOptions, disturb, shutDown } from './lifecycle.ts';
+import { Scratch } from './streams-code.ts';
 import { producerSettings } from './writer.ts';
 
 type Stream = KStream<unknown, string>;
@@ -77,9 +79,8 @@ function streamsOptions(program: Program, inputs: Inputs): StreamsOptions {
       const failed = inputs.all.filter(
         ({ id, hasFailed }) => hasFailed && id === `${source?.partition}@${source?.offset}`,
       );
-      const result = body([record], action, (_, how) => {
-        for (const input of failed) input.sharesChanges ||= isChange(how);
-      });
+      program.check(!program.isClosing, 'no failure during a shutdown reaches an error handler', source);
+      const result = body([record, source], action);
       if (result === 'skip' && settings.deadLetter === undefined) skip(failed);
       return result;
     };
@@ -97,6 +98,7 @@ function streamsOptions(program: Program, inputs: Inputs): StreamsOptions {
 
 /** Copies the id of each record to the same partition of `out`, through careless functions. */
 function topologyOf(program: Program, inputs: Inputs): Topology {
+  const [usesPool, scratch] = [program.chance(0.5), new Scratch()];
   const stepOf = (name: string, isAwaited: boolean): Step => {
     const body = careless(program, name, { isAwaited, carelessness: program.carelessness / 2 });
     return (id, argument, result) => {
@@ -104,9 +106,9 @@ function topologyOf(program: Program, inputs: Inputs): Topology {
       const { headers = [] } = Object(argument);
       const input: Partial<Input> = inputs.all.find((each) => each.id === id) ?? inputs.find({ headers }) ?? {};
       program.note(`  ${name} receives`, id);
+      if (usesPool && program.isClosing) throw new Error('the pool is closed');
       const returned = body([argument], result, (isOk, how) => {
         input.hasFailed ||= !isOk;
-        input.sharesChanges ||= isChange(how);
         // The function has changed or dropped its own record. It must not affect any other.
         if (isOk && (isChange(how) || how === 'returns nothing'))
           input.hasFailed = input.isDone = input.isSkipped = true;
@@ -121,7 +123,7 @@ function topologyOf(program: Program, inputs: Inputs): Topology {
   const idOf = (bytes: Buffer): string => JSON.parse(`${bytes}`).id;
   const value = {
     deserialize: (bytes: Buffer) => read(idOf(bytes), bytes, idOf(bytes)),
-    serialize: (id: string) => write(id, id, Buffer.from(`${id}`)),
+    serialize: (id: string) => andThen(write(id, id, true), (isOk) => isOk && scratch.write(`${id}`)) as Buffer,
   };
   const builder = new program.sdk.StreamsBuilder();
   let stream: Stream = builder.stream<unknown, string>('in', {
