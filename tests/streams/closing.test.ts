@@ -1,5 +1,8 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { StreamsBuilder } from '@naru/streams';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { text, World } from './simulated-world.ts';
 
 const situations = ['a pending promise', 'a failed thread', 'a silent broker', 'a silent broker at the start'];
@@ -101,3 +104,25 @@ test.each(['at_least_once', 'exactly_once_v2'] as const)(
     expect([await world.read('out'), await world.read('dead')]).toEqual([['key=value'], []]);
   },
 );
+
+test('a record of a global table that fails during close is read again', async () => {
+  const world = await World.start(['in', 'rows']);
+  const stateDir = mkdtempSync(join(tmpdir(), 'naru-closing-'));
+  onTestFinished(() => rmSync(stateDir, { recursive: true }));
+  const loading = (deserialize: (bytes: Buffer) => string) => () => {
+    const builder = new StreamsBuilder();
+    builder.globalTable('rows', { ...text, value: { ...text.value, deserialize }, store: 'rows' });
+    builder.stream('in');
+    return builder.build();
+  };
+  const options = { processingGuarantee: 'at_least_once', onDeserializationError: 'skip', stateDir } as const;
+  const failing = (): never => {
+    void app.close();
+    throw new Error('the pool is closed');
+  };
+  const { app } = await world.run(loading(failing), options);
+  await world.write('rows', { key: 'key', value: 'value' });
+  const next = await world.run(loading(String), options);
+  expect(await next.app.store('rows').get('key')).toBe('value');
+  await world.sim.complete(next.app.close());
+});

@@ -16,3 +16,9 @@ export function readInt64(bytes: Buffer, offset: number): number {
   if (!Number.isSafeInteger(value)) throw new RangeError('a timestamp is negative or too large');
   return value;
 }
+
+export function int32(value: number): Buffer {
+  const bytes = Buffer.allocUnsafe(4);
+  bytes.writeInt32BE(value);
+  return bytes;
+}

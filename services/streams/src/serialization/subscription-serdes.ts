@@ -1,6 +1,7 @@
 // The messages of foreign-key joins, in Java's format.
 import type { Serde } from '@naru/client';
 import { fromBytes, toBytes } from './bytes.ts';
+import { int32 } from './int64.ts';
 
 /** Ordered by their numeric codes. */
 export const instructions = ['unsubscribe', 'unsubscribe-and-respond', 'respond', 'respond-if-present'] as const;
@@ -84,10 +85,4 @@ function split(
   const end = first & withoutHash ? headBytes : headBytes + hashBytes;
   if (bytes.length < end) throw new RangeError(`a message of a foreign-key join has only ${bytes.length} bytes`);
   return { version, hash: end === headBytes ? null : bytes.subarray(headBytes, end), rest: bytes.subarray(end) };
-}
-
-function int32(value: number): Buffer {
-  const bytes = Buffer.allocUnsafe(4);
-  bytes.writeInt32BE(value);
-  return bytes;
 }

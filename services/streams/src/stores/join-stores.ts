@@ -1,4 +1,4 @@
-import { int64, readInt64 } from '../serialization/int64.ts';
+import { int32, int64, readInt64 } from '../serialization/int64.ts';
 import type { SerdeOf } from '../serialization/serde-of.ts';
 import { compacted, deletedAfter } from './changelog-configs.ts';
 import type { Row, Rows } from './rows.ts';
@@ -170,12 +170,6 @@ class DueRecords {
     }
     return Number.POSITIVE_INFINITY;
   }
-}
-
-function int32(value: number): Buffer {
-  const bytes = Buffer.alloc(4);
-  bytes.writeInt32BE(value);
-  return bytes;
 }
 
 function listBytes(entries: readonly Buffer[]): Buffer {

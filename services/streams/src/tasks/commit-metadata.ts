@@ -1,3 +1,4 @@
+import { int32 } from '../serialization/int64.ts';
 // The metadata that is committed with each offset. It has Java's format, so stream time survives a restart in either
 // language.
 
@@ -106,11 +107,5 @@ function entryBytes(name: string): number {
 function int64(value: number): Buffer {
   const bytes = Buffer.alloc(8);
   bytes.writeBigInt64BE(BigInt(value));
-  return bytes;
-}
-
-function int32(value: number): Buffer {
-  const bytes = Buffer.alloc(4);
-  bytes.writeInt32BE(value);
   return bytes;
 }

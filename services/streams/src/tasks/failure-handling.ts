@@ -60,7 +60,9 @@ export class FailureHandling {
     if (typeof policy !== 'function') return policy;
     try {
       const { source, record } = failure;
-      const copy = { ...failure, source: source && ownRecord(source), record: record && ownRecord(record) };
+      // The class of a consumer's record has `toJSON`.
+      const ownSource = source && Object.setPrototypeOf(ownRecord(source), Object.getPrototypeOf(source));
+      const copy = { ...failure, source: ownSource, record: record && ownRecord(record) };
       const action = notPromise(policy(copy), handler);
       if (['skip', 'fail', 'retry'].includes(action)) return action;
       const message = `${handler} returned ${action} instead of an action such as 'skip' or 'fail'`;

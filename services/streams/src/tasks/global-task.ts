@@ -9,8 +9,8 @@ import type { TaskHost } from './task-host.ts';
 export class GlobalTask extends StreamTask {
   constructor(topology: Topology, state: TaskState, host: Omit<TaskHost, 'send' | 'taskId'>) {
     const nodes = topology.globals.flatMap((global) => global.nodes);
-    // Every instance reads the same records, so each would write the same dead letter.
-    super({ topology, nodes, state, host: { ...host, taskId: 'global', send: () => {} } });
+    // Every instance reads the same records, so each would write the same dead letter. There are no offsets to rewind.
+    super({ topology, nodes, state, host: { ...host, taskId: 'global', send: () => {}, mayRewind: false } });
   }
 
   apply(record: SourceRecord): void {
