@@ -88,6 +88,23 @@ describe.each(sdkProtocols)('protocol %s', (protocol) => {
     expect(await stage.client.admin().listGroupOffsets('readers')).toMatchObject([{ offset: 2n }]);
   });
 
+  scenario(
+    'a job that waits for a consumer of its closing client is returned at the limit',
+    async (stage, { client }) => {
+      await createQueue(stage, 'q', ['request']);
+      await createQueue(stage, 'replies', []);
+      const own = on(client, stage, { protocol });
+      const [consumer, reply] = [own.client.consumer({ autoOffsetReset: 'earliest' }), Promise.withResolvers()];
+      consumer.assign([{ topic: 'replies', partition: 0 }]);
+      const run = consumer.run({}, reply.resolve);
+      const worker = own.client.worker({ groupId: 'q', topics: ['q'] }, () => reply.promise);
+      await eventually(stage, () => assert.equal(worker.health().runningJobs, 1));
+      const closed = own.client.close({ timeoutMs: 3_000 });
+      await Promise.all([closed, run, stage.client.producer().send({ topic: 'replies', value: 'reply' })]);
+      await startWorker(stage, 'q', {}, () => {}).settles('request accepted');
+    },
+  );
+
   scenario('a job that returns an Observable counts, and is reported', async (stage) => {
     await createQueue(stage, 'q', ['a']);
     const worker = stage.client.worker({ groupId: 'q', topics: ['q'] }, async () => EMPTY);

@@ -122,6 +122,20 @@ test('the retry of RxJS replaces a loop that is still waiting', () =>
     expect(seen).toEqual([...range(0, 8), ...range(7, 20)]);
   }));
 
+test('a new loop replaces one that is serving a rebalance', () =>
+  play(async (scene) => {
+    const consumer = explicit(scene, { heartbeatIntervalMs: 100 });
+    consumer.subscribe(['t'], { onPartitionsRevoked: () => scene.sleep(2_000) });
+    const old = consumer.records();
+    await old.next();
+    scene.groups.rebalance();
+    await scene.sleep(1_000);
+    const pending = old.next();
+    await scene.sleep(10);
+    expect((await consumer.records().next()).value?.offset).toBe(0n);
+    expect((await pending).done).toBe(true);
+  }));
+
 test('a slow queue is limited, causes no warning, and is drained by close', () =>
   play(async (scene) => {
     const consumer = explicit(scene, { maxUnacknowledgedRecords: 4, acknowledgementWarningMs: 2_500 });

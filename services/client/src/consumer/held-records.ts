@@ -11,7 +11,6 @@ export class Loop {
   readonly kind: 'records' | 'batches' | 'run';
   readonly repeatUnfinished: boolean | undefined;
   isLeft = false;
-  lastPoll: Promise<unknown> | undefined;
   /** The first record that the loop has polled from each partition since its last seek. */
   readonly starts = new WeakMap<object, Mark & { readonly generation: number }>();
 
@@ -83,13 +82,12 @@ export class HeldRecords<K, V> {
     const waiting = polling.isPolling && this.loop !== loop ? this.loop : undefined;
     if (acknowledgements === undefined || waiting === undefined || waiting.kind === 'run') return undefined;
     this.leave(waiting);
-    return waiting.lastPoll?.catch(() => {});
+    return polling.ended();
   }
 
   async poll(loop: Loop, request: PollRequest): Promise<OpenRecords<K, V>[]> {
-    const polled = this.#parts.polling.poll(request, this.open);
-    loop.lastPoll = polled;
-    for (const { state, stage, offset, leaderEpoch } of await polled) {
+    const polled = await this.#parts.polling.poll(request, this.open);
+    for (const { state, stage, offset, leaderEpoch } of polled) {
       const { generation } = state;
       if (stage !== 'closed' && loop.starts.get(state)?.generation !== generation)
         loop.starts.set(state, { offset, leaderEpoch, generation });

@@ -51,6 +51,7 @@ export class PollLoop<K, V> {
   #isWakeupPending = false;
   /** The waiting poll, and calls that wait for a position. */
   readonly #waiting = new Set<() => void>();
+  readonly #awaitingEnd: (() => void)[] = [];
   #soon: Timer | undefined;
 
   constructor(parts: PollLoopParts<K, V>) {
@@ -73,6 +74,11 @@ export class PollLoop<K, V> {
 
   get isPolling(): boolean {
     return this.#isPolling;
+  }
+
+  /** Resolves when the poll that is running has ended. */
+  ended(): Promise<void> {
+    return new Promise((resolve) => this.#awaitingEnd.push(resolve));
   }
 
   /** Fails the waiting poll, or the next one, with a `WakeupError`. */
@@ -120,6 +126,7 @@ export class PollLoop<K, V> {
     } finally {
       group?.leavePoll();
       this.#isPolling = false;
+      while (this.#awaitingEnd.length > 0) this.#awaitingEnd.shift()?.();
     }
   }
 
