@@ -60,6 +60,36 @@ const faultsOf080: readonly Fault[] = [
     200,
     /StreamWriter.write of \S+ fails with Error: aborted[\s\S]*VIOLATED: a failed record is absent/,
   ],
+  [
+    "a source stores a page's cursor before the page is written",
+    101,
+    /^(?![\s\S]*(changes the arguments|advances the offsets))[\s\S]*'shared by all records'[\s\S]*VIOLATED: only the offsets of written/,
+  ],
+  [
+    'a source that advances the offset it has received skips records',
+    1180,
+    /^(?![\s\S]*changes the arguments)[\s\S]*'in each record'.*\n.*advances the offsets[\s\S]*VIOLATED: only the offsets of written/,
+  ],
+  [
+    'a repeated put gets what the failed call has left',
+    11,
+    /^(?![\s\S]*changes the arguments)[\s\S]*flush undefined[\s\S]*the sink changes its argument[\s\S]*VIOLATED: only processed records/,
+  ],
+  [
+    'the records of a failed flush are committed',
+    336,
+    /flush 'empties it first'[\s\S]*flush asks for a retry(?:(?!put receives|changes its)[\s\S])*VIOLATED: only processed records/,
+  ],
+  [
+    'a slow sink loses its membership in every round',
+    50,
+    /mood: 'slow', focus: 'sink'[\s\S]*no longer a member[\s\S]*VIOLATED: a sink that advances receives each record once/,
+  ],
+  [
+    'nothing is committed if flush returns rows',
+    2377,
+    /flush 'returns rows'(?:(?!VIOLATED|offsets are \[ (?!0, 0))[\s\S])*VIOLATED: the work is finished/,
+  ],
 ];
 
 describe.each([
