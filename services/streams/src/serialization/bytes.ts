@@ -1,32 +1,38 @@
 import type { DeserializeContext, SerializeContext } from '@naru/client';
 import { copyOfBytes, mayShareBytes } from '@naru/client/internal';
 import { type Awaitable, isPromise } from '../awaitable.ts';
-import { ownBytes, ownHeaders } from '../record.ts';
+import { ownBytes } from '../record.ts';
 import { type Serialization, takeResult } from './reused-memory.ts';
 import type { AsyncDeserializer, AsyncSerializer } from './serde-of.ts';
 
-/** `isReadBack` tells a serializer that the application itself deserializes the bytes, and expects the same value. */
-export type WriteContext = SerializeContext & { readonly isReadBack?: boolean } & Partial<
-    Pick<Serialization, 'turnIfDue'>
-  >;
+export interface WriteContext extends SerializeContext {
+  /** Tells a serializer that the application itself deserializes the bytes, and expects the same value. */
+  readonly isReadBack?: boolean;
+  readonly turnIfDue?: Serialization['turnIfDue'];
+}
 
-/** Serializes a key or value, and takes the bytes and headers that the serializer may reuse. It never receives null. */
+/**
+ * Serializes a key or value, and takes the bytes and headers that the serializer may reuse. It never receives null.
+ * `fetched` needs no copy, because no serializer has made it.
+ */
 export function serialized<T>(
   serializer: AsyncSerializer<T>,
   value: T | null,
   context: WriteContext,
+  fetched?: Buffer | null,
 ): Awaitable<Buffer | null> {
   if (value === null) return null;
   if (!mayShareBytes(serializer)) return serializer.serialize(value, context) as Buffer;
   const { headers, turnIfDue } = context;
+  const known = headers.map(([, content]) => content);
   const call = (isRepeated: boolean): Awaitable<Uint8Array | null> => {
     const result = serializer.serialize(value, isRepeated ? { ...context, headers: [...headers] } : context);
-    if (isPromise(result)) takeHeaders(headers);
+    if (isPromise(result)) takeHeaders(headers, known);
     return result;
   };
   const take = (bytes: Uint8Array | null): Buffer | null => {
-    takeHeaders(headers);
-    return copyOfResult(bytes, context);
+    takeHeaders(headers, known);
+    return fetched && bytes === fetched ? fetched : copyOfResult(bytes, context);
   };
   return takeResult(serializer, { call, take, turnIfDue });
 }
@@ -53,8 +59,12 @@ export function fromBytes<T>(
   bytes: Buffer | null,
   context: DeserializeContext,
 ): T | null {
-  const own = mayShareBytes(deserializer) ? copyOfBytes(bytes) : bytes;
-  return synchronous(deserialized(deserializer, own, context), context);
+  return synchronous(deserialized(deserializer, bytesFor(deserializer, bytes), context), context);
+}
+
+/** A deserializer that is not built in may change the bytes, or return them to a function that does. */
+export function bytesFor(deserializer: object, bytes: Buffer | null): Buffer | null {
+  return mayShareBytes(deserializer) ? copyOfBytes(bytes) : bytes;
 }
 
 /** Explains how to avoid an asynchronous serde in a store. */
@@ -71,8 +81,12 @@ function synchronous<T>(result: Awaitable<T>, { topic, part }: Omit<DeserializeC
   throw new TypeError(`the ${part} serde of ${topic} returned a promise, but ${synchronousSerdeHint(part)}`);
 }
 
-function takeHeaders(headers: SerializeContext['headers']): void {
-  if (headers.length > 0) Object.assign(headers, ownHeaders(headers));
+function takeHeaders(headers: SerializeContext['headers'], known: unknown[]): void {
+  for (const [index, [name, content]] of headers.entries()) {
+    if (content === known[index]) continue;
+    headers[index] = [name, ownBytes(content)];
+    known[index] = headers[index][1];
+  }
 }
 
 function copyOfResult(bytes: Uint8Array | null, { topic, part }: SerializeContext): Buffer | null {

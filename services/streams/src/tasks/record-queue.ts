@@ -2,8 +2,8 @@ import type { ConsumerRecord } from '@naru/client';
 import { Fifo } from '@naru/runtime';
 import { type Awaitable, isPromise, notPromise, withBoth } from '../awaitable.ts';
 import { messageOf } from '../errors.ts';
-import { ownRecord, type StreamRecord } from '../record.ts';
-import { deserialized } from '../serialization/bytes.ts';
+import { ownHeaders, type StreamRecord } from '../record.ts';
+import { bytesFor, deserialized } from '../serialization/bytes.ts';
 import type { SourceNode } from '../topology/node.ts';
 import { Pending, serdeCallsMax } from './pending.ts';
 
@@ -193,7 +193,11 @@ export class RecordQueue {
   }
 
   #deserialize(origin: SourceRecord): Awaitable<AnyRecord> {
-    const { topic, key, value, timestamp, headers } = this.#host.keepsOriginals ? ownRecord(origin) : origin;
+    const { topic, timestamp } = origin;
+    const { keepsOriginals } = this.#host;
+    const key = keepsOriginals ? bytesFor(this.source.key, origin.key) : origin.key;
+    const value = keepsOriginals ? bytesFor(this.source.value, origin.value) : origin.value;
+    const headers = keepsOriginals ? ownHeaders(origin.headers) : origin.headers;
     return withBoth(
       deserialized(this.source.key, key, { topic, part: 'key', headers }),
       () => deserialized(this.source.value, value, { topic, part: 'value', headers }),

@@ -18,8 +18,8 @@ export function sinkRecord(
   const isByKey = sink.partitioner === undefined && sink.partitionKey === undefined;
   const placed = sink.partitioner === undefined ? record : forPartitioner(record);
   return withBoth(
-    serialized(sink.key, record.key, { topic, part: 'key', headers, isReadBack, turnIfDue }),
-    () => serialized(sink.value, record.value, { topic, part: 'value', headers, isReadBack, turnIfDue }),
+    serialized(sink.key, record.key, { topic, part: 'key', headers, isReadBack, turnIfDue }, origin?.key),
+    () => serialized(sink.value, record.value, { topic, part: 'value', headers, isReadBack, turnIfDue }, origin?.value),
     (key, value): TaskRecord => ({
       topic,
       key,
