@@ -38,7 +38,9 @@ interface Request {
   readonly body: string;
 }
 
-async function serve(respond: (request: Request, index: number) => [number, string?, Record<string, string>?]) {
+type Reply = [status: number, body?: string | Buffer, headers?: Record<string, string>];
+
+async function serve(respond: (request: Request, index: number) => Reply) {
   const requests: Request[] = [];
   const port = await freePort();
   const server = createServer(async (incoming, outgoing) => {
@@ -129,11 +131,48 @@ describe('HttpSource', { timeout: 120_000 }, () => {
     await soon(() => readValues(cluster.client, 'pages')).toEqual([first, second]);
   });
 
+  it.for([
+    ['fail', ['"Müller"', '"end"'], 0],
+    ['warn', ['"Müller"', '"M\ufffdller"', '"end"'], 1],
+  ] as const)('uses the declared charset, and handles invalid text with %s', async ([mode, values, gaps]) => {
+    const latin1 = Buffer.from('"Müller"', 'latin1');
+    const declared = { 'content-type': 'application/json; charset=ISO-8859-1' };
+    const replies: Reply[] = [
+      [200, latin1, declared],
+      [200, latin1],
+      [200, '"end"'],
+    ];
+    const { url } = await serve((_, index) => replies[index] ?? [200]);
+    const config = { 'http.url': url, 'poll.interval.ms': '20', 'errors.tolerance': 'all' };
+    const task = await start('HttpSource', mode, mode === 'fail' ? config : { ...config, 'lossy.conversions': mode });
+    await soon(() => readValues(cluster.client, mode)).toEqual(values);
+    await task.stop();
+    expect((await worker.worker.notes(mode).read()).warnings).toHaveLength(gaps);
+  });
+
   it('writes every response if there are no offsets', async () => {
     const { url } = await serve((_, index) => [200, ['{"cpu":1}', '<html>', '{"cpu":1}'][index] ?? '']);
     await start('HttpSource', 'samples', { 'http.url': url, 'poll.interval.ms': '20', 'errors.tolerance': 'all' });
     await soon(() => readValues(cluster.client, 'samples')).toEqual(['{"cpu":1}', '{"cpu":1}']);
   });
+});
+
+it.for([
+  ['RequestTimeout', 'RUNNING'],
+  ['InvalidArgument', 'RESTARTING'],
+])('S3Sink classifies %s with status 400 by its name', { timeout: 120_000 }, async ([code, state]) => {
+  const { url } = await serve(({ body }) =>
+    body ? [400, `<Error><Code>${code}</Code></Error>`] : [200, '<ListBucketResult/>'],
+  );
+  await createTopic(cluster.client, { name: `${code}`, partitions: 1 });
+  await using producer = cluster.client.producer();
+  await producer.send({ topic: `${code}`, value: '1' });
+  const task = await worker.start({
+    ...{ name: `${code}`, topics: `${code}`, 'connector.class': 'S3Sink', 'flush.size': '1' },
+    ...{ 'store.url': url, 's3.bucket.name': 'b', 'aws.access.key.id': 'test', 'aws.secret.access.key': 'secret' },
+  });
+  onTestFinished(() => task.stop());
+  await soon(() => task.statuses.find(({ trace }) => trace?.includes(`: ${code}:`))?.state).toBe(state);
 });
 
 describe('WebhookSource', { timeout: 120_000 }, () => {

@@ -6,6 +6,7 @@ import { formatMs } from '../clock.ts';
 import { NetworkError } from '../network.ts';
 import type { TlsSettings } from '../tls.ts';
 import { tlsCauseOf } from '../tls-error.ts';
+import { decodeBody, type HttpBody } from './http-body.ts';
 import { toNetworkError } from './network-error.ts';
 import { contextOptions } from './tls/tls-context.ts';
 
@@ -25,13 +26,13 @@ export interface HttpRequest {
   readonly signal?: AbortSignal | undefined;
   /** The timeout for the whole request. */
   readonly timeoutMs: number;
+  /** Limits the body before and after its decompression. */
   readonly responseBytesMax: number;
 }
 
-export interface HttpResponse {
+export interface HttpResponse extends HttpBody {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
-  readonly body: string;
 }
 
 /**
@@ -75,13 +76,11 @@ export function httpRequest(url: URL, request: HttpRequest): Promise<HttpRespons
           sent.destroy(new Error(`the response is longer than ${limits.responseBytesMax} bytes`));
       });
       response.on('error', fail);
-      response.on('end', () =>
-        resolve({
-          status: response.statusCode ?? 0,
-          headers: response.headers,
-          body: Buffer.concat(chunks).toString('utf8'),
-        }),
-      );
+      response.on('end', () => {
+        const head = { status: response.statusCode ?? 0, headers: response.headers };
+        const decoded = decodeBody(Buffer.concat(chunks), head.headers, limits.responseBytesMax);
+        resolve(decoded.then((content) => ({ ...head, ...content })));
+      });
     });
     sent.on('error', fail);
     if (signal !== undefined) addAbortSignal(signal, sent);

@@ -37,5 +37,6 @@ export function createNodeRuntime(): Runtime {
   };
 }
 export { ignoreInGit, ignoreNodeDirectory } from './ignore-in-git.ts';
+export { isTransientS3Error } from './object-stores/s3-errors.ts';
 export { chainErrors } from './tls/chain-errors.ts';
 export { allowPartialTrustChain, contextOptions } from './tls/tls-context.ts';

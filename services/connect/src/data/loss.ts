@@ -1,5 +1,6 @@
 import type { TaskContext } from '../api/connector.ts';
 import { DataError } from '../api/errors.ts';
+import type { Warnings } from '../api/warnings.ts';
 
 export const lossSetting = {
   'lossy.conversions': {
@@ -17,6 +18,12 @@ export type LossHandler = (problem: string) => void;
 
 /** Names in records can make the number of problems unlimited. */
 const problemsMax = 10_000;
+
+/** Returns a handler that shows each problem as a gap in the status, instead of only in the log. */
+export function gapHandler(mode: LossMode, warnings: Warnings | undefined, id: string, message: string): LossHandler {
+  if (mode !== 'warn') return lossHandler(mode, undefined);
+  return (place) => warnings?.reportGap({ id, message, place });
+}
 
 /** Warns of each problem at every power of ten. `place` is for the warning, because callers add it to errors. */
 export function lossHandler(mode: LossMode, log: TaskContext<unknown>['log'] | undefined, place?: string): LossHandler {

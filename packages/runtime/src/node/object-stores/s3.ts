@@ -13,6 +13,7 @@ import {
   wholeBody,
 } from '../../object-store/object-store.ts';
 import { importPeer } from '../import-peer.ts';
+import { isTransientS3Error } from './s3-errors.ts';
 
 /** Hashing this much occupies the event loop for less than a millisecond. */
 const hashSliceBytes = 128 * 1024;
@@ -219,7 +220,8 @@ function toStoreError(error: NodeJS.ErrnoException, permission: string): ObjectS
     const advice = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the host a role';
     return new ObjectStoreError('denied', `no credentials were found; ${advice}`);
   }
-  if (statusOf(error) === 401 || statusOf(error) === 403 || name === 'ExpiredToken' || name === 'InvalidToken') {
+  const isRefused = (statusOf(error) === 401 || statusOf(error) === 403) && !isTransientS3Error(error);
+  if (isRefused || name === 'ExpiredToken' || name === 'InvalidToken') {
     return new ObjectStoreError('denied', `${name}; check that the credentials are valid and permit ${permission}`);
   }
   return new ObjectStoreError('unavailable', `${code}: ${message.split('\n')[0]}`);

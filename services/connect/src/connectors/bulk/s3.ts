@@ -1,4 +1,5 @@
 import type * as Aws from '@aws-sdk/client-s3';
+import { isTransientS3Error } from '@naru/runtime/node';
 import { type SinkConnector, sink } from '../../api/connector.ts';
 import { ConnectError, RetriableError } from '../../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
@@ -163,7 +164,8 @@ class S3Store implements Store {
       const { name, message, code = '' } = error as NodeJS.ErrnoException;
       const status = statusOf(error) ?? 0;
       const { aborted } = controller.signal;
-      const isTransient = aborted || /^E(?!RR_)/.test(code) || status >= 500 || [408, 409, 429].includes(status);
+      const isBusy = status >= 500 || [408, 409, 429].includes(status) || isTransientS3Error(error as Error);
+      const isTransient = aborted || /^E(?!RR_)/.test(code) || isBusy;
       const reason = aborted ? 'no response within store.timeout.ms' : `${code || name}: ${message}`;
       const text = `cannot ${action} s3://${this.#config['s3.bucket.name']}/${path}: ${reason}`;
       // The SDK's error is not the cause, because it can contain the signed request with its session token.

@@ -1,6 +1,7 @@
 import { type SourceConnector, type SourceContext, type SourceItem, source } from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
+import { gapHandler, lossSetting } from '../../data/loss.ts';
 import { type BodyRecord, bodySettings, plainText, pointerSetting, recordsOf, valueAt } from './body.ts';
 import { Endpoint, endpointProblems, endpointSettings, headerPrefix } from './endpoint.ts';
 import { fillTemplate, placeholdersOf } from './url-template.ts';
@@ -14,6 +15,7 @@ const settings = {
   },
   'http.initial.offset': { type: 'string', default: '', doc: 'The offset of the first request.' },
   'poll.interval.ms': { type: 'int', default: 5_000, min: 1, doc: 'The pause after a poll without a new offset.' },
+  'lossy.conversions': { ...lossSetting['lossy.conversions'], default: 'fail' },
   ...endpointSettings,
 } as const satisfies PluginSettings;
 
@@ -41,20 +43,24 @@ function hasOffsets(config: Config): boolean {
 }
 
 async function* read(context: SourceContext<Config>): AsyncGenerator<SourceItem[]> {
-  const { config, offsets, errors, clock } = context;
+  const { config, offsets, errors, clock, warnings } = context;
+  const onLoss = gapHandler(config['lossy.conversions'], warnings, 'replaced', 'characters were replaced');
   const endpoint = new Endpoint(context);
   let offset = offsets.get(partition)?.offset?.toString();
   try {
     for (;;) {
       const previous = offset;
       const url = fillTemplate(config['http.url'], () => previous ?? config['http.initial.offset']);
-      const { body } = await endpoint.call(url).catch(async (error) => {
+      const { body, problem, isLegible } = await endpoint.call(url).catch(async (error) => {
         // The restarted task would not know of the pause that the server has asked for.
         await clock.sleep(Math.max(0, endpoint.retryAtMs - clock.wallMs()));
         throw error;
       });
       let records: BodyRecord[] = [];
       try {
+        if (problem !== undefined && !isLegible) throw new DataError(`${problem}: correct the server`);
+        if (problem !== undefined)
+          onLoss(`${problem}${previous ? ` after the offset ${previous}` : ''}: correct the server`);
         if (body !== '') ({ records, offset } = pageOf(body, config, previous));
       } catch (error) {
         // Skipping a page would lose its valid records, and there would be no offset to continue from.
