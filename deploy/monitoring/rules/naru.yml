@@ -431,8 +431,28 @@ groups:
         annotations:
           summary: "{{ $value }} connectors have warnings that need an operator"
           description: >-
-            A copy may differ from its source. The console and GET /connectors?expand=status show the steps.
+            Data may be missing, or a copy may differ from its source. The console and GET /connectors?expand=status
+            show the steps.
           runbook: docs/operations/alerts.md#naruconnectorwarnings
+
+      - alert: NaruConnectGaps
+        expr: max without (instance, pod) (naru_connect_gaps) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Connector {{ $labels.connector }} has skipped or changed data in {{ $value }} places"
+          description: >-
+            The console and GET /connectors/NAME/status name the places. Recover the data while it still exists.
+          runbook: docs/operations/alerts.md#naruconnectgaps
+
+      - alert: NaruConnectStandstill
+        # A failing task has its own alert.
+        expr: naru_connect_task_standstill == 1 unless avg_over_time(naru_connect_task_failing[5m]) > 0.5
+        labels: { severity: warning }
+        annotations:
+          summary: "Task {{ $labels.task }} of connector {{ $labels.connector }} makes no progress"
+          description: >-
+            Records wait, and the task's offsets do not advance. GET /connectors/NAME/status shows the warning.
+          runbook: docs/operations/alerts.md#naruconnectstandstill
 
       - alert: NaruConnectRebalancing
         expr: naru_connect_rebalancing == 1
@@ -445,7 +465,11 @@ groups:
           runbook: docs/operations/alerts.md#naruconnectrebalancing
 
       - alert: NaruConnectSkipsRecords
-        expr: increase(naru_connect_task_records_skipped_total[15m]) > 0
+        # increase() misses the records that a task has skipped before its first scrape.
+        expr: >-
+          increase(naru_connect_task_records_skipped_total[15m]) > 0
+          or (naru_connect_task_records_skipped_total > 0
+            unless last_over_time(naru_connect_task_records_skipped_total[1h] offset 15m))
         labels: { severity: warning }
         annotations:
           summary: "Connector {{ $labels.connector }} skips records"

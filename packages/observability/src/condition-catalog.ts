@@ -503,12 +503,19 @@ const catalog = {
     remedy: 'Correct the errors that the console or `GET /connectors?expand=status` shows.',
     alerts: ['NaruConnectTaskFailing', 'NaruConnectorFailed'],
   },
+  'connector-standstill': {
+    of: ['connect'],
+    severity: 'warning',
+    why: 'Records wait, and the offsets of a task do not advance.',
+    remedy: 'Check the task that the console or `GET /connectors?expand=status` names. See docs/connect/gaps.md.',
+    alerts: ['NaruConnectStandstill'],
+  },
   'connector-warnings': {
     of: ['connect'],
     severity: 'warning',
-    why: 'A copy may differ from its source, or a sink holds back a partition.',
+    why: 'A connector has skipped or changed data, a copy may differ from its source, or a sink holds back a partition.',
     remedy: 'Follow the steps that the console or `GET /connectors?expand=status` shows. See docs/connect/repair.md.',
-    alerts: ['NaruConnectorWarnings'],
+    alerts: ['NaruConnectorWarnings', 'NaruConnectGaps'],
   },
   'worker-not-joined': {
     of: ['connect'],

@@ -26,6 +26,8 @@ export const connect: Dashboard = {
       stat('Connectors', `sum(naru_connect_connectors{${here}})`),
       { ...stat('Failed connectors', `sum(naru_connect_failed_connectors{${here}})`), badAt: 1 },
       { ...stat('Failing tasks', `sum(naru_connect_task_failing{${selected}})`), badAt: 1 },
+      { ...stat('Tasks without progress', `sum(naru_connect_task_standstill{${selected}})`), badAt: 1 },
+      { ...stat('Gaps', `sum(max by (connector) (naru_connect_gaps{${selected}}))`), badAt: 1 },
       stat('Schemas', `max(naru_schema_registry_schemas{${here}})`),
     ],
     [

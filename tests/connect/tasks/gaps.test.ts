@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { type Gap, sink, source, type Warnings } from '../../../services/connect/src/index.ts';
 import { warningViews } from '../../../services/connect/src/rest/warning-views.ts';
 import type { TestWorker } from '../../../services/connect/src/testing/test-worker.ts';
-import { eventually, Fixture, offsetsOf } from './fixture.ts';
+import { eventually, Fixture, numbers, offsetsOf } from './fixture.ts';
 
 const fixture = new Fixture();
 const shown = ({ worker }: TestWorker, name: string) => warningViews(worker.notes(name), name, 'URL');
@@ -86,4 +86,34 @@ it('stores the gap of a sink before its offset', async () => {
   await test.start(config);
   await eventually(async () => expect(await offsetsOf(test, config)).toEqual([1]));
   expect(await shown(test, 'of-sink')).toMatchObject([{ message: 'lines are lost: a' }]);
+});
+
+it('names the records that were deleted before a sink read them, but no transaction markers', async () => {
+  const topic = 'expired';
+  const { client } = fixture.cluster;
+  const test = await fixture.worker(sink({ config: {}, start: () => ({ put() {} }) }));
+  const config = await fixture.sinkOf(topic, []);
+  const runUntil = async (offset: number): Promise<string[]> => {
+    const task = await test.start(config);
+    await eventually(async () => expect(await offsetsOf(test, config)).toEqual([offset]));
+    await task.stop();
+    return (await shown(test, topic)).map(({ message }) => message);
+  };
+  const deleteBefore = (beforeOffset: bigint) =>
+    client
+      .admin()
+      .deleteRecords([{ topic, partition: 0, beforeOffset }])
+      .orThrow();
+  await using producer = client.producer({ transactionalId: topic });
+  await producer.initTransactions();
+  await producer.beginTransaction();
+  await producer.send({ topic, value: 'first' });
+  await producer.commitTransaction();
+  await runUntil(2);
+  await deleteBefore(2n);
+  await fixture.write(topic, ['second']);
+  expect(await runUntil(3)).toEqual([]);
+  await fixture.write(topic, numbers(10));
+  await deleteBefore(10n);
+  expect(await runUntil(13)).toEqual(['records were deleted before this sink read them: offsets 3 to 9 of expired-0']);
 });

@@ -151,6 +151,27 @@ tests:
           - { labels: '{alertname="NaruConnectSkipsRecords"}', value: 1 }
           - { labels: '{alertname="NaruSchemaRegistryUnavailable"}', value: 1 }
 
+  - name: Gaps, standstills and skipped records count even if their series begin above zero
+    interval: 1m
+    input_series:
+      - { series: 'naru_connect_gaps{connector="early",instance="a"}', values: "_x19 3x10" }
+      - { series: 'naru_connect_gaps{connector="early",instance="b"}', values: "_x19 3x10" }
+      - { series: 'naru_connect_gaps{connector="dismissed",instance="a"}', values: "2x10 0x19" }
+      - { series: 'naru_connect_task_standstill{connector="early"}', values: "_x19 1x10" }
+      - { series: 'naru_connect_task_standstill{connector="recovered"}', values: "1x10 0x19" }
+      - { series: 'naru_connect_task_standstill{connector="failing"}', values: "1x29" }
+      - { series: 'naru_connect_task_failing{connector="failing"}', values: "1x29" }
+      - { series: 'naru_connect_task_records_skipped_total{connector="early"}', values: "_x19 5x10" }
+      - { series: 'naru_connect_task_records_skipped_total{connector="unscraped"}', values: "5x2 _x15 5x10" }
+    promql_expr_test:
+      - expr: count by (alertname, connector) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="NaruConnectGaps", connector="early"}', value: 1 }
+          - { labels: '{alertname="NaruConnectStandstill", connector="early"}', value: 1 }
+          - { labels: '{alertname="NaruConnectSkipsRecords", connector="early"}', value: 1 }
+          - { labels: '{alertname="NaruConnectTaskFailing", connector="failing"}', value: 1 }
+
   - name: A filling heap names its largest state
     interval: 15s
     input_series:

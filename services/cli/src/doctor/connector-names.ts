@@ -14,7 +14,7 @@ interface Status {
   readonly name: string;
   readonly connector: State;
   readonly tasks: readonly State[];
-  readonly warnings?: readonly { readonly steps: readonly { readonly text: string }[] }[];
+  readonly warnings?: readonly { readonly id: string; readonly steps: readonly { readonly text: string }[] }[];
 }
 
 interface Service {
@@ -31,8 +31,12 @@ const isAffected = new Map<string, (status: Status) => boolean>([
   ],
   [
     'connector-warnings',
-    ({ warnings = [] }) => warnings.some(({ steps }) => steps.some(({ text }) => !text.includes(' --dismiss '))),
+    ({ warnings = [] }) =>
+      warnings.some(
+        ({ id, steps }) => id.startsWith('gap:') || steps.some(({ text }) => !text.includes(' --dismiss ')),
+      ),
   ],
+  ['connector-standstill', ({ warnings = [] }) => warnings.some(({ id }) => id.startsWith('standstill:'))],
 ]);
 
 /** `/readyz` is public and names no connector. This adds the names if the user may list the connectors. */

@@ -63,6 +63,7 @@ export class Consumer<K = Buffer, V = Buffer> {
   readonly #delivery: RecordDelivery<K, V>;
   readonly #positions: ConsumerPositions<K, V>;
   readonly #acknowledgements: Acknowledgements | undefined;
+  #onOutOfRange: Parameters<Consumer['onOutOfRange']>[0] | undefined;
   readonly #notify: Notifier<KafkaError | undefined, readonly OffsetToCommit[]>;
 
   /** @internal Created by `Client.consumer`. */
@@ -79,6 +80,8 @@ export class Consumer<K = Buffer, V = Buffer> {
       deserializers: parts.deserializers,
       partitions: () => this.#partitions,
       onArrival: () => this.#delivery.polling.wake(),
+      onOutOfRange: ({ topic, partition, fetchOffset }, start) =>
+        this.#onOutOfRange?.({ topic, partition, offset: BigInt(fetchOffset), logStart: BigInt(start) }),
     });
     this.#partitions = new AssignedPartitions(cluster, {
       begin: (state, reason) => fetcher.begin(state, reason),
@@ -475,6 +478,11 @@ export class Consumer<K = Buffer, V = Buffer> {
   /** @internal Counts as a poll for max.poll.interval.ms, but starts no rebalance. */
   noteActive(): void {
     this.#group?.onActive(this.#cluster.nowMs());
+  }
+
+  /** @internal Calls the listener before `auto.offset.reset` replaces a position that is outside the log. */
+  onOutOfRange(listener: (position: TopicPartition & { offset: bigint; logStart: bigint }) => void): void {
+    this.#onOutOfRange = listener;
   }
 
   /** Same as `close()`. */

@@ -24,6 +24,8 @@ export interface FetcherParts<K, V> {
   readonly partitions: () => AssignedPartitions<K, V>;
   /** Called when records, an error or a position become available to the application. */
   readonly onArrival: () => void;
+  /** Called before `auto.offset.reset` replaces a position that is outside the log. */
+  readonly onOutOfRange?: (state: PartitionState<K, V>, logStartOffset: number) => void;
 }
 
 /**
@@ -400,6 +402,7 @@ export class Fetcher<K, V> {
       { topic, partition, offset: fetchOffset, reset: this.#resetPolicy.kind },
       'offset out of range',
     );
+    this.#parts.onOutOfRange?.(state, result.logStartOffset);
     state.resetTo(this.#resetPolicy);
     return false;
   }

@@ -2,6 +2,7 @@ import { version } from '@naru/observability/version';
 import { sleep } from '@naru/runtime';
 import type { Entry } from '../storage/state-log.ts';
 import type { Status } from '../storage/status-state.ts';
+import type { TaskStatus } from '../worker/worker.ts';
 import type { HerderParts } from './parts.ts';
 
 export interface Report {
@@ -9,6 +10,7 @@ export interface Report {
   readonly trace?: string;
   readonly sinceMs?: number;
   readonly starting?: boolean;
+  readonly standstill?: TaskStatus['standstill'];
 }
 
 /** A trace may quote a record, and must not make the status too large for its topic. */
@@ -38,7 +40,7 @@ export class StatusWriter {
   }
 
   /** Makes this worker the owner of the key until `release`. */
-  report(key: string, { state, trace, sinceMs, starting }: Report): void {
+  report(key: string, { state, trace, sinceMs, starting, standstill }: Report): void {
     const status: Status = {
       state,
       trace: trace?.slice(0, traceLengthMax) ?? null,
@@ -47,6 +49,7 @@ export class StatusWriter {
       version,
       since: sinceMs === undefined ? undefined : new Date(sinceMs).toISOString(),
       starting,
+      standstill: standstill && { problem: standstill.problem, since: new Date(standstill.sinceMs).toISOString() },
     };
     if (isSame(status, this.#owned.get(key))) return;
     this.#owned.set(key, status);
@@ -89,5 +92,6 @@ export class StatusWriter {
 }
 
 function isSame(a: Status, b: Status | undefined): boolean {
+  if (a.standstill?.problem !== b?.standstill?.problem) return false;
   return a.state === b?.state && a.trace === b.trace && a.worker_id === b.worker_id && a.starting === b.starting;
 }

@@ -54,6 +54,12 @@ export const errorSettings = {
     doc: 'Number of consecutive restarts after which a failed task stays failed; -1: without a limit',
   },
   'errors.restart.delay.max.ms': { type: 'int', default: 30_000, min: 0, doc: 'Maximum backoff before a restart' },
+  'standstill.timeout.ms': {
+    type: 'long',
+    default: 300_000,
+    min: -1,
+    doc: 'The status has a warning if records wait and a commit is overdue by this time. -1 disables it',
+  },
 } as const satisfies PluginSettings;
 
 export const sinkSettings = {
@@ -63,6 +69,12 @@ export const sinkSettings = {
     type: 'boolean',
     default: false,
     doc: 'Whether the sink keeps its records if flush fails transiently. Otherwise they are delivered again',
+  },
+  'standstill.hold.timeout.ms': {
+    type: 'long',
+    default: 90_000_000,
+    min: -1,
+    doc: "The status has a warning if the sink's flush returns no later offsets for this time. -1 disables it",
   },
   'errors.deadletterqueue.topic.name': { type: 'string', default: '', doc: 'Topic that receives the skipped records' },
   'errors.deadletterqueue.topic.replication.factor': {

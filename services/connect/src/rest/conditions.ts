@@ -35,9 +35,25 @@ export function serveConditions(
       return count === 0 ? undefined : `${count === 1 ? 'one connector is' : `${count} connectors are`} failing`;
     },
   });
+  conditions.inspect('connector-standstill', {
+    trouble: () => {
+      const count = [...herder.parts.config.connectors.keys()].filter((name) => views.standstills(name)[0]).length;
+      return count === 0
+        ? undefined
+        : `${count === 1 ? 'one connector makes' : `${count} connectors make`} no progress`;
+    },
+  });
   const warnings = new WarningWatch(herder);
   conditions.inspect('connector-warnings', warnings);
   metrics.gauge('naru_connect_connectors_with_warnings', 'Connectors that need an operator', () => warnings.count);
+  metrics.table<readonly [string, number]>({
+    labelNames: ['connector'],
+    rows: () => warnings.gaps,
+    labelsOf: ([name]) => [name],
+    columns: [
+      { name: 'naru_connect_gaps', kind: 'gauge', help: 'Gaps that are not dismissed', read: ([, gaps]) => gaps },
+    ],
+  });
   const isOutside = (): boolean => herder.isRebalancing || herder.round === undefined;
   conditions.inspect('worker-not-joined', lasting(isOutside, rebalanceMsMax, clock, 'a worker cannot join its group'));
   const skipped = metrics.reader('naru_connect_task_records_skipped_total');

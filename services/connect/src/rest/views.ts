@@ -92,7 +92,7 @@ export class Views {
     const { type, secrets } = await this.#inspect(config);
     const shown = <View extends StateView>(view: View): View =>
       user.isRestricted && view.trace ? { ...view, trace: secrets.redact(view.trace) } : view;
-    const warnings = await this.#warningsOf(name, config);
+    const warnings = [...this.standstills(name), ...(await this.#warningsOf(name, config))];
     return {
       name,
       connector: shown(connector),
@@ -115,6 +115,17 @@ export class Views {
       trace: status.trace ? withWorkerUrl(status.trace, parts.url) : undefined,
       since: status.since,
     };
+  }
+
+  /** These warnings are part of the tasks' statuses, so they end with their tasks and need no offsets topic. */
+  standstills(name: string): WarningView[] {
+    const { parts, round } = this.#herder;
+    return this.tasks(name).flatMap((_, task) => {
+      const { standstill, worker_id = '' } = parts.status.statuses.get(statusKeys.task(taskId(name, task))) ?? {};
+      if (!standstill || !round?.workerIds.includes(worker_id)) return [];
+      const message = `task ${task} ${standstill.problem}. Check the log of ${worker_id}, and restart the task if it hangs`;
+      return { id: `standstill:${task}`, message, since: standstill.since, steps: [] };
+    });
   }
 
   async #warningsOf(name: string, config: Properties): Promise<readonly WarningView[]> {

@@ -11,6 +11,8 @@ const needsOperator = ({ isDismissed, gaps, repair, steps = [] }: StoredWarning)
 /** Counts the connectors whose warnings need an operator. Metrics and conditions cannot wait for the offsets topic. */
 export class WarningWatch {
   count = 0;
+  /** The number of gaps of each connector. */
+  gaps: readonly (readonly [string, number])[] = [];
   readonly #herder: Herder;
   readonly #clock: Clock;
   #nextAtMs = 0;
@@ -33,8 +35,13 @@ export class WarningWatch {
     const { config, worker, logger } = this.#herder.parts;
     this.#nextAtMs = Number.POSITIVE_INFINITY;
     try {
-      const notes = await Promise.all([...config.connectors.keys()].map((name) => worker.notes(name).read()));
+      const names = [...config.connectors.keys()];
+      const notes = await Promise.all(names.map((name) => worker.notes(name).read()));
       this.count = notes.filter(({ warnings }) => warnings.some(needsOperator)).length;
+      this.gaps = notes.map(({ warnings }, i) => [
+        names[i] as string,
+        warnings.reduce((sum, one) => sum + one.gaps, 0),
+      ]);
     } catch (err) {
       logger.debug({ err }, 'cannot read the warnings of the connectors; the last count remains');
     }

@@ -1,6 +1,6 @@
 import { type Entry, isObject, type LogState } from './state-log.ts';
 
-/** A value of the status topic. `since` and `starting` are additions to Kafka Connect's format. */
+/** A value of the status topic. `since`, `starting` and `standstill` are additions to Kafka Connect's format. */
 export interface Status {
   readonly state: string;
   readonly trace: string | null;
@@ -11,6 +11,7 @@ export interface Status {
   readonly since?: string | undefined;
   /** The worker is about to run the task, although the state is still `UNASSIGNED`. */
   readonly starting?: boolean | undefined;
+  readonly standstill?: { readonly problem: string; readonly since: string } | undefined;
 }
 
 /** Identifies a task in assignments and in keys. */

@@ -23,6 +23,7 @@ import { SinkCall } from './sink-call.ts';
 import { confirmMembership } from './sink-claims.ts';
 import { endsOf, SinkOffsets } from './sink-offsets.ts';
 import { SinkPace } from './sink-pace.ts';
+import { SinkRetention } from './sink-retention.ts';
 import { counter, isRetriable, sinkGroupId, type TaskScope } from './task.ts';
 import { taskClock } from './task-clock.ts';
 import { Tolerance } from './tolerance.ts';
@@ -55,6 +56,7 @@ class SinkRun {
   readonly #consumer: Consumer;
   readonly #offsets = new SinkOffsets();
   readonly #pace: SinkPace;
+  readonly #retention: SinkRetention;
   readonly #observables: ObservableResults;
   /** The partitions whose start position may have to be committed. */
   readonly #unstarted = new Map<string, TopicPartition & { hasPosition: boolean }>();
@@ -97,6 +99,7 @@ class SinkRun {
       'group.id': sinkGroupId(spec.connector, plan.clients),
       'enable.auto.commit': false,
     });
+    this.#retention = new SinkRetention(this.#consumer, scope);
   }
 
   async run(): Promise<void> {
@@ -175,6 +178,8 @@ class SinkRun {
         const waitMs = Math.min(idleMs, this.#keyed?.pollMs ?? idleMs, this.#commitAtMs - this.#nowMs());
         if (this.#batch.length === 0) this.#batch = await this.#poll(this.#isInDoubt ? 0 : Math.max(1, waitMs));
         else if (this.#nowMs() - this.#polledAtMs > idleMs) await this.#waitInGroup(0);
+        // A sink that keeps a copy has a warning of its own, which ends with a repair.
+        if (this.#retention.hasResets && !this.#keepsCopy) await this.#retrying(() => this.#reportResets());
         if (this.#unstarted.size > 0) await this.#retrying(() => this.#commitStarts());
         if (control.isStopping) return;
         if (this.#isInDoubt) await this.#redeliver();
@@ -186,12 +191,36 @@ class SinkRun {
         if (this.#keyed && !control.isPaused && !control.isStopping)
           await this.#retrying(() => this.#keyed?.maintain());
         const isFull = (spec.counters[counter.uncommitted] as number) >= this.#pace.unflushedMax;
-        if (isFull || this.#nowMs() >= this.#commitAtMs) await this.#commitPatiently();
+        if (isFull || this.#nowMs() >= this.#commitAtMs) await this.#commitPatiently().then(() => this.#passMarkers());
+        if (this.#batch.length === 0 && this.#offsets.uncommitted.length === 0) this.#scope.count(counter.idleRounds);
       } catch (error) {
         if (error !== interrupted) throw error;
         // The status still has the error of the abandoned retries.
         hasDelivered = false;
       }
+    }
+  }
+
+  get #keepsCopy(): boolean {
+    return this.#keyed !== undefined && this.#task.copyOf !== undefined;
+  }
+
+  /** A sink that stores offsets in its target may pass the gap with its next write. */
+  async #reportResets(): Promise<void> {
+    await this.#retention.report();
+    await this.#scope.storeGaps();
+  }
+
+  async #passMarkers(): Promise<void> {
+    if (this.#batch.length > 0 || this.#keepsCopy || this.#isInDoubt || this.#scope.control.isStopping) return;
+    const busy = new Set(this.#offsets.uncommitted.map(partitionKey));
+    const idle = this.#consumer.assignment().filter((one) => !busy.has(partitionKey(one)));
+    try {
+      const offsets = await this.#retention.pastMarkers(idle);
+      const timeoutMs = this.#scope.environment.settings['offset.flush.timeout.ms'];
+      if (offsets.length > 0) await this.#consumer.commitSync(this.#keyed?.stamp(offsets) ?? offsets, { timeoutMs });
+    } catch (err) {
+      this.#scope.log.debug({ err }, 'the offsets after transaction markers were not committed');
     }
   }
 
@@ -494,13 +523,18 @@ class SinkRun {
     const flushed = await this.#flush();
     const offsets = this.#keyed?.stamp(flushed) ?? flushed;
     await this.#storeLosses();
-    if (offsets.length === 0 || !mayFlush()) return;
+    if (!mayFlush()) return;
+    const holdMs = offsets.length === 0 ? this.#scope.plan.sink['standstill.hold.timeout.ms'] : 0;
+    this.#scope.spec.counters[counter.holdMs] = holdMs;
+    if (offsets.length === 0) return this.#scope.count(counter.settled);
     if (!control.hasFailed) this.#scope.spec.counters[counter.uncommitted] = 0;
     try {
       await this.#consumer.commitSync(offsets, { timeoutMs: environment.settings['offset.flush.timeout.ms'] });
       this.#offsets.onCommitted(offsets);
+      this.#retention.onCommitted(offsets);
       this.#scope.count(counter.commits);
       this.#scope.count(counter.advances);
+      this.#scope.count(counter.settled);
     } catch (err) {
       if (!(isRetriable(err) || err instanceof CommitFailedError || err instanceof RebalanceInProgressError)) throw err;
       log.warn({ err }, 'offsets were not committed; the next commit includes them');

@@ -69,12 +69,13 @@ class SourceRun {
   readonly #repairs: Announcer | undefined;
   readonly #guard: SuspensionGuard | undefined;
   readonly #listeners: ((position: SourcePosition) => Awaitable<void>)[] = [];
-  readonly #commit = coalesced(() => this.#commitNow());
+  readonly #commit = coalesced(() => this.#commitNow().then(() => this.#noteSettled()));
   readonly #positions = new YieldedPositions();
   #isInTransaction = false;
   /** The poll that is partly written. A transaction must not end then, unless the connector ends it. */
   #poll: { readonly items: readonly SourceItem[]; next: number } | undefined;
   #isCommitDue = false;
+  #readAtCommit = 0;
   #writing: Promise<void> | undefined;
   #committing: Promise<void> | undefined;
 
@@ -98,6 +99,8 @@ class SourceRun {
       if (isPaused !== control.isPaused) host.onEvent(control.isPaused ? 'paused' : 'started');
       isPaused = control.isPaused;
       await control.wait(Math.max(1, intervalMs));
+      const isBusy = this.#poll || this.#committing || this.#isInTransaction || !this.#positions.isEmpty;
+      if (!isBusy) this.#scope.count(counter.settled);
       if (!control.isStopping) this.#requestCommit();
     }
     await this.#writing?.catch((error) => control.fail(error));
@@ -226,6 +229,14 @@ class SourceRun {
     this.#committing = this.#commit();
     await this.#committing;
     this.#committing = undefined;
+  }
+
+  /** Commits continue while a poll is stuck at one record, as in a converter, but they are no progress. */
+  #noteSettled(): void {
+    const read = this.#scope.spec.counters[counter.read] as number;
+    const isStuck = this.#poll !== undefined && read === this.#readAtCommit;
+    if (!isStuck && !this.#scope.control.hasFailed) this.#scope.count(counter.settled);
+    this.#readAtCommit = read;
   }
 
   async #commitNow(): Promise<void> {

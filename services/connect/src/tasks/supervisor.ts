@@ -3,13 +3,14 @@ import type { Logger } from '@naru/observability';
 import { backoffMs, type Timer } from '@naru/runtime';
 import type { OffsetStore } from '../offsets/store.ts';
 import { TaskOffsets } from '../offsets/task-offsets.ts';
-import { errorSettings } from '../plugins/connector-settings.ts';
+import { errorSettings, sourceSettings } from '../plugins/connector-settings.ts';
 import { Form } from '../plugins/form.ts';
 import { Secrets } from '../plugins/secrets.ts';
 import { Notes } from '../repairs/notes.ts';
 import type { Environment } from '../worker/environment.ts';
 import type { RunningTask, TaskAssignment, TaskStatus } from '../worker/worker.ts';
 import { Repetitions } from './repetitions.ts';
+import { Standstill } from './standstill.ts';
 import {
   counter,
   firstRetryMs,
@@ -55,6 +56,7 @@ export class Supervisor implements RunningTask {
   readonly #unstored = new Set<string>();
   #run: TaskRun | undefined;
   #probation: Timer | undefined;
+  #standstill: TaskStatus['standstill'];
   #isPaused: boolean;
   #isStopping = false;
   #wake = (): void => {};
@@ -96,6 +98,7 @@ export class Supervisor implements RunningTask {
     const restartsMax = config['errors.restart.max'];
     const { counters } = this.spec;
     const repetitions = new Repetitions();
+    const watch = this.#watch(form);
     let suspects = 0;
     let failures = 0;
     let sinceMs = 0;
@@ -134,8 +137,28 @@ export class Supervisor implements RunningTask {
         this.restarts++;
       }
     }
+    watch.close();
+    this.#standstill = undefined;
     this.#report({ state: 'UNASSIGNED' });
     this.#parts.onStopped();
+  }
+
+  #watch(form: Form): Standstill {
+    const { log, environment } = this.#parts;
+    const { timers, clock } = environment.runtime;
+    const { config } = form.read('', '', { config: { ...errorSettings, ...sourceSettings } });
+    const { 'standstill.timeout.ms': timeoutMs, 'transaction.boundary.interval.ms': ownMs = 0 } = config;
+    const commitMs = timeoutMs < 0 ? -1 : timeoutMs + Math.max(ownMs, environment.settings['offset.flush.interval.ms']);
+    const onChange = (): void => {
+      const { problem } = watch;
+      if (problem === undefined) log.info({}, 'the standstill of the task has ended');
+      else log.warn({}, `the task ${problem}`);
+      this.#standstill = problem === undefined ? undefined : { problem, sinceMs: clock.wallMs() };
+      this.#publish(this.status);
+    };
+    const isExcused = (): boolean => this.#isPaused || this.status.state === 'FAILED';
+    const watch = new Standstill(this.spec.counters, commitMs, { timers, isExcused, onChange });
+    return watch;
   }
 
   async #runOnce(suspects: number): Promise<TaskFailure | undefined> {
@@ -199,8 +222,12 @@ export class Supervisor implements RunningTask {
   #report(status: TaskStatus): void {
     this.#probation?.cancel();
     if (status.state === this.status.state && status.trace === this.status.trace) return;
-    this.status = status;
-    this.#assignment.onStatus(status);
+    this.#publish(status);
+  }
+
+  #publish({ standstill: _, ...status }: TaskStatus): void {
+    this.status = this.#standstill ? { ...status, standstill: this.#standstill } : status;
+    this.#assignment.onStatus(this.status);
   }
 
   /** Resolves when the task is paused, resumed or stopped, or after `delayMs`. */

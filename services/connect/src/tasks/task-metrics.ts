@@ -42,6 +42,12 @@ export function registerTaskMetrics(metrics: Metrics, tasks: ReadonlySet<Supervi
       help: '1 while the task is failed, restarting or retrying',
       read: ({ status }) => (status.trace === undefined ? 0 : 1),
     },
+    {
+      name: 'naru_connect_task_standstill',
+      kind: 'gauge',
+      help: '1 while records wait and the offsets of the task do not advance',
+      read: ({ status }) => (status.standstill === undefined ? 0 : 1),
+    },
   ];
   const ownGauges = (): Column<Supervisor>[] =>
     [...new Set([...tasks].flatMap(({ gauges }) => [...gauges.keys()]))].map((name) => ({

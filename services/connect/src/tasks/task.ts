@@ -27,6 +27,12 @@ export const counter = {
   produced: 8,
   /** Records that a sink has received and may not have made durable. */
   uncommitted: 9,
+  /** Commits that have ended well, including those that had nothing to store. */
+  settled: 10,
+  /** Rounds of a sink's loop in which no record waited. */
+  idleRounds: 11,
+  /** How long a sink may hold its records. It is positive only if the last `flush` has advanced no offset. */
+  holdMs: 12,
 } as const;
 
 /** What a thread needs to run a task. */

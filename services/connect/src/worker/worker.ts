@@ -34,6 +34,8 @@ export interface TaskStatus {
   readonly trace?: string;
   /** The time of the first of the consecutive failures. */
   readonly sinceMs?: number;
+  /** Present while records wait and the task's offsets do not advance. */
+  readonly standstill?: { readonly problem: string; readonly sinceMs: number };
 }
 
 export interface TaskAssignment {
