@@ -16,7 +16,7 @@ it('shows the gap and the standstill of a blocked thread in the status and the m
     tasks: [{ state: 'RUNNING' }],
     warnings: [{ id: 'standstill:0' }, { id: 'gap:lost', message: 'a value is lost: row 7' }],
   });
-  const metrics = async () => (await worker.request('GET', '/metrics')).text;
+  const metrics = async () => (await worker.request('GET', '/metrics')).body;
   await expect.poll(metrics, patiently).toContain('naru_connect_gaps{connector="stuck"} 1');
   expect(await metrics()).toContain('naru_connect_connectors_with_warnings 1');
   expect(await metrics()).toContain('naru_connect_task_standstill{connector="stuck",task="0"} 1');

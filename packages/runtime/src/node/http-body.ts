@@ -52,7 +52,7 @@ function textOf(bytes: Buffer, charset: string): HttpBody {
     return { body: bytes.toString(), problem: `the response's charset ${charset} is not supported`, isLegible: true };
   const decode = (fatal: boolean): string => {
     const decoder = new TextDecoder(encoding, { fatal });
-    // Without `stream`, some versions of Node decode windows-1252 as Latin-1, and lose characters such as the euro sign.
+    // Without `stream`, some versions of Node decode windows-1252 as Latin-1, and lose the euro sign.
     return decoder.decode(bytes, { stream: true }) + decoder.decode();
   };
   try {

@@ -31,6 +31,24 @@ export function inferSchema(value: unknown, previous: Schema = undetermined): Sc
   return widened(previous, value, '', 0);
 }
 
+/**
+ * Changes the parts of an inferred schema that their values leave open: an integer can become a `double`, and a part
+ * that has only been null can get any simple type. Returns the schema itself if nothing changes.
+ */
+export function retyped(schema: Schema, typeAt: (path: string) => string | undefined, path = ''): Schema {
+  if (schema === integer) return typeAt(path) === 'double' ? double : schema;
+  if (schema === undetermined) return [boolean, integer, double].find(({ type }) => type === typeAt(path)) ?? schema;
+  if (schema.items !== undefined) {
+    const items = retyped(schema.items, typeAt, `${path}[]`);
+    return items === schema.items ? schema : { ...schema, items };
+  }
+  const fields = schema.fields?.map(({ name, schema: part }) => ({
+    name,
+    schema: retyped(part, typeAt, pathOf(path, name)),
+  }));
+  return fields?.some((field, i) => field.schema !== schema.fields?.[i]?.schema) ? { ...schema, fields } : schema;
+}
+
 function widened(known: Schema, value: unknown, path: string, depth: number): Schema {
   if (value === null || value === undefined) return known;
   checkDepth(depth);

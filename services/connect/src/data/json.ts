@@ -2,7 +2,7 @@
 import { reviveNumbers } from '@naru/config/exact-json';
 import { DataError } from '../api/errors.ts';
 import { Decimal } from './decimal.ts';
-import { dateMsMax, isSameNumber } from './physical.ts';
+import { dateMsMax, isSameNumber, pathOf } from './physical.ts';
 import { bufferOf, checkDepth, depthMax, type Fields, int64, isFields, kindOf } from './values.ts';
 
 /**
@@ -86,6 +86,37 @@ export function parseJson(text: string, keepsDecimals = false): unknown {
       });
   }
   return value;
+}
+
+/** Finds a number such as 20.00 or 2e1, and the name before it, if any. A match inside a string costs only time. */
+const wholeDoubles = /(?:"((?:[^"\\]|\\.){0,300})"\s*:\s*)?(?<![\w.])-?\d+(?:\.0+(?!\d)|(?:\.\d+)?[eE]\+?\d)/g;
+const mayHaveWholeDouble = /\d(?:\.0+|[eE]\+?\d+)\s*(?:[,\]}]|$)/;
+
+/**
+ * Returns those of the paths at which JSON has a number with a decimal point or an exponent. The parsed number does not
+ * tell if it is whole. A path joins names with `.`, and has `[]` for the items of an array.
+ */
+export function pathsOfWholeDoubles(bytes: Buffer, paths: readonly string[]): string[] {
+  if (!mayHaveWholeDouble.test(bytes.toString('latin1'))) return [];
+  // A byte-order mark or the id of a schema may precede the JSON.
+  const text = bytes.toString('utf8', bytes[0] === 0 ? 5 : 0).replace(/^\ufeff/, '');
+  const mayMatter = ([, name]: RegExpMatchArray): boolean =>
+    paths.some((path) => (name === undefined ? /^$|\[\]$/.test(path) : path.endsWith(name) || name.includes('\\')));
+  if (![...text.matchAll(wholeDoubles)].some(mayMatter)) return [];
+  const found = new Set<string>();
+  const visit = (part: unknown, path: string): void => {
+    if (part === Number.NEGATIVE_INFINITY) found.add(path);
+    else if (Array.isArray(part)) for (const item of part) visit(item, `${path}[]`);
+    else if (isFields(part)) for (const name of Object.keys(part)) visit(part[name], pathOf(path, name));
+  };
+  try {
+    const number = (_: number, source: string): number => (/[.eE]/.test(source) ? Number.NEGATIVE_INFINITY : 0);
+    const root = reviveNumbers(JSON.parse(text), text, { number });
+    visit(isFields(root) && root.schema === null && Object.keys(root).length === 2 ? (root.payload ?? root) : root, '');
+  } catch {
+    // The converter has another format.
+  }
+  return paths.filter((path) => found.has(path));
 }
 
 function checkNesting(value: unknown, depth: number): void {

@@ -1,4 +1,5 @@
 import type { ConsumerRecord, Producer } from '@naru/client';
+import { consumedValue } from '../api/consumed-value.ts';
 import { ConnectError } from '../api/errors.ts';
 import type { TopicOffset } from '../api/record.ts';
 import type { SinkPlan } from '../plugins/plan.ts';
@@ -16,13 +17,19 @@ export class Origin implements TopicOffset {
   readonly partition: number;
   readonly offset: bigint;
   readonly #raw: ConsumerRecord | undefined;
+  readonly #value: Buffer | null | undefined;
   #isSkipped = false;
 
-  constructor(raw: ConsumerRecord, keepsBytes: boolean) {
+  constructor(raw: ConsumerRecord, keepsBytes: boolean, showsValue = false) {
     this.topic = raw.topic;
     this.partition = raw.partition;
     this.offset = raw.offset;
     this.#raw = keepsBytes ? raw : undefined;
+    this.#value = showsValue ? raw.value : undefined;
+  }
+
+  get [consumedValue](): Buffer | null | undefined {
+    return this.#value;
   }
 
   /** Undoes what a plugin has changed. */

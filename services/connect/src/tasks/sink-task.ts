@@ -9,6 +9,7 @@ import {
 } from '@naru/client';
 import { isObservable, ObservableResults } from '@naru/client/internal';
 import type { Awaitable } from '../api/connector.ts';
+import { consumedValue } from '../api/consumed-value.ts';
 import { RetriableError } from '../api/errors.ts';
 import { type KeyedContext, type KeyedTask, keyed } from '../api/keyed-sink.ts';
 import { partitionKey } from '../api/partition-key.ts';
@@ -336,12 +337,14 @@ class SinkRun {
 
   /** Delivers the first records of `#batch`. If one is not tolerated, those before it are delivered and committed. */
   async #deliver(batch: readonly ConsumerRecord[]): Promise<void> {
-    const { control, context, spec } = this.#scope;
+    const { control, context, plan, spec } = this.#scope;
     const { counters } = spec;
     const [call, startMs, retries] = [new SinkCall(this.#pipeline), this.#nowMs(), counters[counter.retries]];
+    // After a cast, the consumed text no longer tells the type of a number.
+    const showsValue = Reflect.get(this.#task, consumedValue) && !plan.transforms.some(({ name }) => /Cast/.test(name));
     let origin!: Origin;
     const decode = (raw: ConsumerRecord): Awaitable<readonly SinkRecord[]> => {
-      origin = new Origin(raw, this.#deadLetters !== undefined);
+      origin = new Origin(raw, this.#deadLetters !== undefined, showsValue);
       return this.#pipeline.decode(raw, origin);
     };
     let refusal: unknown;

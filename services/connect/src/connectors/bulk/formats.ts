@@ -1,19 +1,21 @@
-import { isDeepStrictEqual, promisify } from 'node:util';
+import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import type { Awaitable } from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
 import type { SinkRecord } from '../../api/record.ts';
-import { inferSchema } from '../../data/infer.ts';
 import { jsonText } from '../../data/json.ts';
 import type { Schema } from '../../data/schema.ts';
 import { bySchema, mismatch } from '../../data/values.ts';
 import type { Encoder } from './encoder.ts';
+import { type SchemaOptions, Schemas } from './schemas.ts';
 import { type RollingConfig, shortName } from './settings.ts';
 
 /** An encoded value. The rows of a file have the same encoder. */
 export interface Row {
   readonly encoder: Encoder;
   readonly data: unknown;
+  /** Undefined for the formats that write lines. */
+  readonly schema?: Schema;
 }
 
 /** Returns a row or an error for each record. */
@@ -22,11 +24,16 @@ export type Format = (records: readonly SinkRecord[]) => Awaitable<(Row | DataEr
 const newline = Buffer.from('\n');
 
 /** `isGzipped` applies to the formats that write lines. */
-export async function loadFormat(config: RollingConfig, isGzipped: boolean): Promise<Format> {
+export async function loadFormat(
+  config: RollingConfig,
+  isGzipped: boolean,
+  options: SchemaOptions = {},
+): Promise<Format> {
   const name = shortName(config['format.class']);
-  if (name === 'avro') return withSchemas(await (await import('./avro.ts')).avroFiles(config['avro.codec']));
+  const schemas = new Schemas({ ...options, doubleFields: config['double.fields'] });
+  if (name === 'avro') return withSchemas(await (await import('./avro.ts')).avroFiles(config['avro.codec']), schemas);
   if (name === 'parquet')
-    return withSchemas(await (await import('./parquet.ts')).parquetFiles(config['parquet.codec']));
+    return withSchemas(await (await import('./parquet.ts')).parquetFiles(config['parquet.codec']), schemas);
   const encoder: Encoder<Buffer> = {
     extension: `.${{ string: 'txt', bytearray: 'bin' }[name] ?? name}${isGzipped ? '.gz' : ''}`,
     row(value) {
@@ -40,38 +47,27 @@ export async function loadFormat(config: RollingConfig, isGzipped: boolean): Pro
   return (records) => records.map(({ value }) => attempt(() => ({ encoder, data: encoder.row(value) })));
 }
 
-/** Returns a format whose files have one schema each. The schema of values that have none is inferred. */
-function withSchemas(create: (schema: Schema) => Promise<Encoder>): Format {
+/** Returns a format whose files have one schema each. */
+function withSchemas(create: (schema: Schema) => Promise<Encoder>, schemas: Schemas): Format {
   const encoderOf = bySchema(create);
-  const inferred = new Map<string, { schema: Schema }>();
-  const declared = new Map<string, { schema: Schema }>();
-
-  /** Consecutive values share the result, which later values widen. They thus fit into one file. */
-  const describe = ({ origin: { topic }, value, valueSchema }: SinkRecord): { schema: Schema } => {
-    const known = valueSchema === undefined ? inferred : declared;
-    const shared = known.get(topic);
-    if (shared !== undefined && valueSchema === undefined) {
-      const schema = attempt(() => inferSchema(value, shared.schema));
-      if (!(schema instanceof DataError)) return Object.assign(shared, { schema });
-    } else if (shared !== undefined && isDeepStrictEqual(shared.schema, valueSchema)) return shared;
-    const next = { schema: valueSchema ?? inferSchema(value) };
-    known.set(topic, next);
-    return next;
-  };
-  const encode = async (value: unknown, schema?: Schema): Promise<Row> => {
-    const encoder = await encoderOf(schema ?? inferSchema(value));
-    return { encoder, data: encoder.row(value) };
+  const encode = async (value: unknown, schema: Schema | DataError): Promise<Row | DataError> => {
+    if (schema instanceof DataError) return schema;
+    const encoder = await encoderOf(schema).catch(dataError);
+    return encoder instanceof DataError ? encoder : attempt(() => ({ encoder, data: encoder.row(value), schema }));
   };
 
   return async (records) => {
-    const described = records.map((record) => ({ record, shared: attempt(() => describe(record)) }));
+    const described = records.map((record) => ({ record, shared: attempt(() => schemas.of(record)) }));
     const rows: (Row | DataError)[] = [];
     for (const { record, shared } of described) {
-      let row = shared instanceof DataError ? shared : await encode(record.value, shared.schema).catch(dataError);
+      let row = await encode(record.value, shared instanceof DataError ? shared : shared.schema);
       if (row instanceof DataError && record.valueSchema === undefined) {
         // Another record may have widened the schema to one that the format cannot express.
-        inferred.delete(record.origin.topic);
-        row = await encode(record.value).catch(dataError);
+        schemas.forgetInferred(record);
+        row = await encode(
+          record.value,
+          attempt(() => schemas.infer(record)),
+        );
       }
       rows.push(row);
     }

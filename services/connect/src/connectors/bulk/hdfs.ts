@@ -5,7 +5,6 @@ import { type SinkConnector, sink } from '../../api/connector.ts';
 import { ConnectError, RetriableError } from '../../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import { HttpClient, type HttpResponse } from '../http/client.ts';
-import { loadFormat } from './formats.ts';
 import { forgetOffsets, RollingTask } from './rolling-task.ts';
 import { onlyFalse, rollingSettings, validateRolling } from './settings.ts';
 import type { Store } from './store.ts';
@@ -45,8 +44,11 @@ export const HdfsSink: SinkConnector = sink({
   },
   async start(context) {
     const { config, signal } = context;
-    const format = await loadFormat(config, false);
-    return new RollingTask(context, { format, store: new WebHdfsStore(config, signal), namesLastOffset: true });
+    return RollingTask.start(context, {
+      isGzipped: false,
+      store: new WebHdfsStore(config, signal),
+      namesLastOffset: true,
+    });
   },
   forgetOffsets: (config, name, partitions) => forgetOffsets(new WebHdfsStore(config), config, name, partitions),
 });

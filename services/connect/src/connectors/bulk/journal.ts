@@ -41,6 +41,10 @@ export class Journal {
     this.#directory = directory;
   }
 
+  get hasCommits(): boolean {
+    return this.#sequence > 0;
+  }
+
   /** Completes the last commit, and returns its offset. It must be called first. */
   async recover(): Promise<{ offset: bigint; topicId: string | undefined } | undefined> {
     const { sequence, commit } = await this.#completeLatest();

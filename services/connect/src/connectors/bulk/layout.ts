@@ -33,8 +33,12 @@ export class Layout {
   }
 
   journalOf(connector: string, { topic, partition }: TopicPartition): string {
-    const root = this.#config['logs.dir'] || `${this.#config['topics.dir']}/_commits`;
-    return normalized(`${root}/${escaped(connector)}/${escaped(topic)}/${partition}`);
+    return `${this.#commitsOf(connector)}/${escaped(topic)}/${partition}`;
+  }
+
+  /** No topic has such a name. */
+  columnsOf(connector: string): string {
+    return `${this.#commitsOf(connector)}/=columns`;
   }
 
   directoryOf(record: SinkRecord, timeMs: number): string {
@@ -62,6 +66,11 @@ export class Layout {
   nextRollMs(nowMs: number): number {
     const intervalMs = this.#config['rotate.schedule.interval.ms'];
     return intervalMs > 0 ? nowMs + intervalMs - (this.#localMs(nowMs) % intervalMs) : Number.POSITIVE_INFINITY;
+  }
+
+  #commitsOf(connector: string): string {
+    const root = this.#config['logs.dir'] || `${this.#config['topics.dir']}/_commits`;
+    return normalized(`${root}/${escaped(connector)}`);
   }
 
   /** A date or a timestamp without a zone names its directory as it is. */

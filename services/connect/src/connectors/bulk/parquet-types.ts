@@ -9,7 +9,7 @@ import { placeOf } from '../../data/values.ts';
 
 export interface Leaf {
   /** The values of a column with `unscaled` are `Unscaled`, and have this same object. */
-  readonly element: Omit<SchemaElement, 'name'> & { readonly unscaled?: object };
+  readonly element: Omit<SchemaElement, 'name'> & { readonly unscaled?: { readonly path: string } };
   readonly convert: Conversion;
 }
 
@@ -89,7 +89,7 @@ function decimalElement(precision: number, scale: number): Leaf['element'] {
 
 const decimal: Define = (schema, path) => {
   if (schema.type === 'struct') {
-    const element = { ...decimalElement(defaultPrecision, defaultScale), unscaled: {} };
+    const element = { ...decimalElement(defaultPrecision, defaultScale), unscaled: { path } };
     return { element, convert: (value) => new Unscaled(element.unscaled, decimalOf(value)) };
   }
   // Parquet requires a scale between 0 and the precision.

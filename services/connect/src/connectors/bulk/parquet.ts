@@ -33,8 +33,10 @@ export async function parquetFiles(
     return {
       extension: codec === 'none' ? '.parquet' : `.${codec === 'gzip' ? 'gz' : codec}.parquet`,
       row: (value) => convert(fields === schema.fields ? value : { value }) as Fields,
-      async file(given, clock) {
+      async file(given, clock, onText) {
         const { elements, rows } = await settled(below, given, clock);
+        for (const [i, { unscaled }] of below.entries())
+          if (unscaled && elements[i] !== below[i]) onText?.(unscaled.path);
         const writer = new ByteWriter();
         const file = new ParquetWriter({
           writer,

@@ -5,10 +5,11 @@ import fc from 'fast-check';
 import { parquetMetadata, parquetReadObjects } from 'hyparquet';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { SinkContext } from '../../api/connector.ts';
+import { consumedValue } from '../../api/consumed-value.ts';
 import { RetriableError } from '../../api/errors.ts';
 import type { SinkRecord } from '../../api/record.ts';
+import type { Gap } from '../../api/warnings.ts';
 import { Decimal } from '../../data/decimal.ts';
-import { loadFormat } from './formats.ts';
 import { forgetOffsets, RollingTask } from './rolling-task.ts';
 import { type RollingConfig, rollingSettings } from './settings.ts';
 import type { Store } from './store.ts';
@@ -53,11 +54,13 @@ async function start(store: Store, settings: Partial<RollingConfig>, isGzipped =
   const config = configOf(settings);
   const refused: unknown[] = [];
   const errors = { report: ({ value }: SinkRecord) => refused.push(value), flush: async () => {} };
-  const context = { config, connector: 'c', clock, errors, gauge() {}, requestCommit() {} };
-  const options = { store, format: await loadFormat(config, isGzipped), namesLastOffset: false };
-  const task = new RollingTask(context as unknown as SinkContext<RollingConfig>, options);
+  const gaps = new Set<string>();
+  const warnings = { reportGap: ({ id, place }: Gap) => gaps.add(`${id}: ${place}`) };
+  const context = { config, connector: 'c', clock, errors, warnings, gauge() {}, requestCommit() {} };
+  const options = { store, isGzipped, namesLastOffset: false };
+  const task = await RollingTask.start(context as unknown as SinkContext<RollingConfig>, options);
   const [stored] = await task.open([partition]);
-  return { task, refused, next: Number(stored?.offset ?? 0) };
+  return { task, refused, gaps, next: Number(stored?.offset ?? 0) };
 }
 
 async function write(values: readonly unknown[], settings: Partial<RollingConfig>, isGzipped = false) {
@@ -214,6 +217,65 @@ describe('formats', () => {
       [{ a: 'text' }],
       [{ value: 'scalar' }],
     ]);
+  });
+
+  it('keeps one open file for each schema', async () => {
+    const files = new Files();
+    const { task } = await start(files.store(), { 'format.class': 'Parquet', 'flush.size': 300 });
+    const fields = ['a', 'b'].map((name) => ({ name, schema: { type: 'int32' } }) as const);
+    for (let a = 0; a < 300; a++) {
+      const valueSchema = { type: 'struct', fields: fields.slice(0, 1 + (a % 2)) } as const;
+      await task.put([{ ...recordOf({ a, b: 0 }, a), valueSchema }]);
+    }
+    await task.flush();
+    const rows = await Promise.all(Object.values(files.below()).map(parquetRows));
+    const everySecond = (first: number) => Array.from({ length: 150 }, (_, i) => first + 2 * i);
+    expect(rows.map((file) => file.map(({ a }) => a))).toEqual([everySecond(0), everySecond(1)]);
+  });
+
+  /** Writes each text with a new task. Returns the types of the last column, and the gaps of the last task. */
+  async function typesOf(texts: readonly string[], settings: object = {}, files = new Files()) {
+    let gaps: string[] = [];
+    for (const text of texts) {
+      const started = await start(files.store(), { 'format.class': 'Parquet', 'flush.size': 1, ...settings });
+      const record = recordOf(JSON.parse(text), started.next);
+      await started.task.put([
+        { ...record, origin: Object.assign(record.origin, { [consumedValue]: Buffer.from(text) }) },
+      ]);
+      await started.task.flush();
+      gaps = [...started.gaps];
+    }
+    const typeOf = (content: Buffer) => parquetMetadata(new Uint8Array(content).buffer).schema.at(-1)?.type;
+    return [Object.values(files.below()).map(typeOf).join(), ...gaps];
+  }
+
+  it.for([
+    [['{"p":20.00}', '{"p":19.49}', '{"p":7}', '{"p":null}'], ['DOUBLE,DOUBLE,DOUBLE,DOUBLE']],
+    [['{"\\u00e4":1.0}'], ['DOUBLE']],
+    [['{"a":[{"p":[1, 2e1]}]}'], ['DOUBLE']],
+    [['{"a":{"p":1.0},"s":"\\"p\\":1.0,","p":1}'], ['INT64']],
+    [
+      ['{"p":20}', '{"p":19.49}'],
+      ['INT64,DOUBLE', 'column-type: p of t (double, int64)'],
+    ],
+    [
+      ['{"p":null}', '{"p":1}'],
+      ['BYTE_ARRAY,INT64', 'column-type: p of t (int64, string)'],
+    ],
+  ])('gives the columns of %j their types across restarts', async ([texts, expected]) => {
+    expect(await typesOf(texts as string[])).toEqual(expected);
+  });
+
+  it('keeps the integer column of a pipeline that began before types were stored, unless it is told otherwise', async () => {
+    const files = new Files();
+    await typesOf(['{"p":20}'], {}, files);
+    for (const name of Object.keys(files.below('topics/_commits/c/=columns')))
+      files.delete(`topics/_commits/c/=columns/${name}`);
+    expect(await typesOf(['{"p":20.00}', '{"p":21.00}'], {}, files)).toEqual([
+      'INT64,INT64,INT64',
+      'integer-column: p of t',
+    ]);
+    expect((await typesOf(['{"p":22}'], { 'double.fields': 'p' }, files))[0]).toBe('INT64,INT64,INT64,DOUBLE');
   });
 
   it('gives decimals a fixed length, without which Arrow cannot read a zero', async () => {

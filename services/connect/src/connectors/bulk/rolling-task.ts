@@ -1,18 +1,25 @@
 import type { TopicPartition } from '@naru/client';
 import type { AssignedPartition, SinkContext, SinkTask, TargetOffset } from '../../api/connector.ts';
+import { consumedValue } from '../../api/consumed-value.ts';
 import { ConnectError, DataError } from '../../api/errors.ts';
 import { partitionKey } from '../../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../../api/record.ts';
+import type { Schema } from '../../data/schema.ts';
+import { ColumnTypes } from './column-types.ts';
 import { type Encoder, sizeOf } from './encoder.ts';
-import type { Format, Row } from './formats.ts';
+import { type Format, loadFormat, type Row } from './formats.ts';
 import { type Commit, Journal } from './journal.ts';
 import { checkPath, Layout } from './layout.ts';
-import type { RollingConfig } from './settings.ts';
+import { columnsOf } from './schemas.ts';
+import { type RollingConfig, shortName } from './settings.ts';
 import type { Store } from './store.ts';
 
 interface OpenFile {
   readonly directory: string;
+  /** The topic after the transforms. */
+  readonly topic: string;
   readonly encoder: Encoder;
+  readonly schema: Schema | undefined;
   readonly rows: unknown[];
   readonly first: bigint;
   /** Counts the earlier files with this first offset. A transform can split a record into several schemas. */
@@ -23,7 +30,8 @@ interface OpenFile {
 /** The files with a range of offsets of one partition. They are committed together. */
 interface Batch {
   readonly files: OpenFile[];
-  readonly lastFileIn: Map<string, OpenFile>;
+  /** The files of each directory, which has one for each schema. */
+  readonly filesIn: Map<string, OpenFile[]>;
   readonly first: bigint;
   readonly firstTimeMs: number;
   readonly rollAtMs: number;
@@ -43,7 +51,8 @@ interface Partition extends AssignedPartition {
 }
 
 export interface RollingOptions {
-  readonly format: Format;
+  /** Applies to the formats that write lines. */
+  readonly isGzipped: boolean;
   readonly store: Store;
   /** Whether file names also have the last offset, as those of Java's HDFS connector do. */
   readonly namesLastOffset: boolean;
@@ -62,10 +71,26 @@ export class RollingTask implements SinkTask {
   readonly #layout: Layout;
   readonly #partitions = new Map<string, Partition>();
 
-  constructor(context: SinkContext<RollingConfig>, options: RollingOptions) {
+  /** Only for the formats that have schemas. */
+  readonly #columns: ColumnTypes | undefined;
+  readonly [consumedValue]: boolean;
+  #format!: Format;
+
+  static async start(context: SinkContext<RollingConfig>, options: RollingOptions): Promise<RollingTask> {
+    const task = new RollingTask(context, options);
+    const { config, warnings } = context;
+    task.#format = await loadFormat(config, options.isGzipped, { columns: task.#columns, warnings });
+    return task;
+  }
+
+  private constructor(context: SinkContext<RollingConfig>, options: RollingOptions) {
     this.#context = context;
     this.#options = options;
     this.#layout = new Layout(context.config);
+    const hasSchemas = ['avro', 'parquet'].includes(shortName(context.config['format.class']));
+    const directory = this.#layout.columnsOf(context.connector);
+    this.#columns = hasSchemas ? new ColumnTypes(options.store, directory, context) : undefined;
+    this[consumedValue] = hasSchemas;
   }
 
   async open(assigned: readonly AssignedPartition[]): Promise<TargetOffset[]> {
@@ -82,6 +107,8 @@ export class RollingTask implements SinkTask {
       });
       if (last !== undefined) offsets.push({ ...one, ...last });
     }
+    const used = [...this.#partitions.values()].filter(({ journal }) => journal.hasCommits);
+    await this.#columns?.open(used.map(({ topic }) => topic));
     return offsets;
   }
 
@@ -95,7 +122,7 @@ export class RollingTask implements SinkTask {
       }
       return record.value !== null;
     });
-    const rows = await this.#options.format(kept);
+    const rows = await this.#format(kept);
     const nowMs = this.#context.clock.wallMs();
     for (const [index, record] of kept.entries()) {
       const row = rows[index] as Row | DataError;
@@ -131,7 +158,7 @@ export class RollingTask implements SinkTask {
     this.#options.store.close();
   }
 
-  #add(record: SinkRecord, { encoder, data }: Row, nowMs: number): void {
+  #add(record: SinkRecord, { encoder, data, schema }: Row, nowMs: number): void {
     const { offset } = record.origin;
     const partition = this.#partitions.get(partitionKey(record.origin)) as Partition;
     if (offset < partition.stored) {
@@ -146,7 +173,7 @@ export class RollingTask implements SinkTask {
     if (partition.open && offset >= partition.open.next && this.#isFull(partition.open, timeMs)) this.#roll(partition);
     const batch: Batch = partition.open ?? {
       files: [],
-      lastFileIn: new Map(),
+      filesIn: new Map(),
       first: offset,
       firstTimeMs: timeMs,
       rollAtMs: this.#layout.nextRollMs(nowMs),
@@ -154,13 +181,14 @@ export class RollingTask implements SinkTask {
       records: 0,
       bytes: 0,
     };
-    let file = batch.lastFileIn.get(directory);
-    if (file?.encoder !== encoder) {
-      const part = file?.first === offset ? file.part + 1 : 0;
-      file = { directory, encoder, rows: [], first: offset, part, last: everything };
+    const siblings = batch.filesIn.get(directory) ?? [];
+    let file = siblings.findLast((one) => one.encoder === encoder);
+    if (file === undefined) {
+      const part = siblings.filter(({ first }) => first === offset).length;
+      file = { directory, topic: record.topic, encoder, schema, rows: [], first: offset, part, last: everything };
       checkPath(this.#pathOf(partition, file));
       batch.files.push(file);
-      batch.lastFileIn.set(directory, file);
+      batch.filesIn.set(directory, [...siblings, file]);
     }
     file.rows.push(data);
     file.last = offset;
@@ -200,12 +228,17 @@ export class RollingTask implements SinkTask {
   async #upload(): Promise<void> {
     for (const partition of this.#partitions.values()) {
       for (const batch of [...partition.rolled]) {
-        await this.#context.errors.flush();
+        const note = (topic: string, types: Iterable<readonly [string, string]>): void =>
+          this.#columns?.note(partition.topic, topic, types);
+        for (const { topic, schema } of batch.files) if (schema) note(topic, columnsOf(schema));
         const files = batch.files.map((file) => ({
           path: this.#pathOf(partition, file),
-          content: () => file.encoder.file(file.rows, this.#context.clock),
+          content: () =>
+            file.encoder.file(file.rows, this.#context.clock, (path) => note(file.topic, [[path, 'string']])),
         }));
         batch.staged ??= await partition.journal.stage(files, batch.next, partition.topicId);
+        await this.#columns?.save();
+        await this.#context.errors.flush();
         await partition.journal.commit(batch.staged);
         partition.stored = batch.next;
         partition.rolled.shift();

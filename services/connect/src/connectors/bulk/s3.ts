@@ -4,7 +4,6 @@ import { type SinkConnector, sink } from '../../api/connector.ts';
 import { ConnectError, RetriableError } from '../../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import { loadDriver } from '../driver.ts';
-import { loadFormat } from './formats.ts';
 import { forgetOffsets, RollingTask } from './rolling-task.ts';
 import { onlyFalse, rollingSettings, validateRolling } from './settings.ts';
 import type { Store } from './store.ts';
@@ -61,8 +60,8 @@ export const S3Sink: SinkConnector = sink({
   },
   async start(context) {
     const { config, signal } = context;
-    const format = await loadFormat(config, config['s3.compression.type'] === 'gzip');
-    return new RollingTask(context, { format, store: await S3Store.open(config, signal), namesLastOffset: false });
+    const isGzipped = config['s3.compression.type'] === 'gzip';
+    return RollingTask.start(context, { isGzipped, store: await S3Store.open(config, signal), namesLastOffset: false });
   },
   forgetOffsets: async (config, name, partitions) =>
     forgetOffsets(await S3Store.open(config), config, name, partitions),

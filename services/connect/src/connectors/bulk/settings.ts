@@ -36,6 +36,11 @@ export const rollingSettings = {
     default: 'snappy',
     doc: 'The compression of Parquet files.',
   },
+  'double.fields': {
+    type: 'list',
+    default: [],
+    doc: 'The fields of values without a schema whose whole numbers are doubles in Avro and Parquet, such as items[].price.',
+  },
   'topics.dir': {
     type: 'string',
     default: 'topics',
