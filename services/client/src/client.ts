@@ -119,6 +119,11 @@ export class Client {
     this.#review.log(undefined, settings);
   }
 
+  /** For further clients that must share the time and the network of this one. @internal */
+  get runtime(): ClientOptions['runtime'] {
+    return this.#runtime;
+  }
+
   /** The logger that the option `logger` selects. @internal */
   get logger(): ClientLogger {
     return this.#logger;

@@ -148,6 +148,8 @@ export interface SourceContext<Config> extends TaskContext<Config> {
   };
   /** Stores offsets as soon as the yielded records are acknowledged instead of at `offset.flush.interval.ms`. */
   requestCommit(): void;
+  /** The settings that the worker and the connector give the task's producer. @internal */
+  readonly producerSettings?: Properties;
   /** Set for a connector with `repairsTables`. */
   readonly repairs?: SourceRepairs | undefined;
 }

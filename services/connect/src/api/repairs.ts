@@ -1,3 +1,5 @@
+import { shellWord } from './shell-word.ts';
+
 /**
  * Announces that the tables of a topic are copied again. The records from `start` on, applied to an empty table, give
  * the right copy as soon as every partition has reached `end`.
@@ -54,6 +56,5 @@ export interface SourceRepairs {
 
 /** Returns the shell command that repairs tables or topics of a connector, by default all of them. */
 export function repairCommand(connector: string, tables: readonly string[] = []): string {
-  const quoted = (word: string): string => (/^[\w.:/=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
-  return ['naru repair', ...[connector, ...tables].map(quoted)].join(' ');
+  return ['naru repair', ...[connector, ...tables].map(shellWord)].join(' ');
 }

@@ -123,6 +123,7 @@ class SourceRun {
       },
       errors: { report: (error) => this.#report(error) },
       requestCommit: () => this.#requestCommit(),
+      producerSettings: plan.clients.producer,
       repairs: this.#repairs,
     });
     for await (const poll of polls) {

@@ -12,6 +12,7 @@ import {
 import type { Awaitable } from '../api/connector.ts';
 import { ConnectError, DataError } from '../api/errors.ts';
 import type { ConnectRecord, SourceRecord, TopicOffset } from '../api/record.ts';
+import { bytesOf } from '../api/record-bytes.ts';
 import type { SourcePlan } from '../plugins/plan.ts';
 import { messageOf } from '../plugins/secrets.ts';
 import { isTopicName, topicNameProblem } from '../plugins/topic-settings.ts';
@@ -24,8 +25,6 @@ import { Tolerance } from './tolerance.ts';
 import { ensureTopic, partitionCount } from './topics.ts';
 
 const produceStage: Stage = { stage: 'KAFKA_PRODUCE', plugin: 'producer' };
-const framingBytes = 100;
-const headerFramingBytes = 10;
 
 type Destination = Pick<EncodedRecord, 'topic' | 'partition'>;
 type Notice = (written: TopicOffset | undefined) => void;
@@ -218,12 +217,4 @@ export class SourceWriter {
       if (--pending === 0 && !this.hasLostRecord) finish(written);
     };
   }
-}
-
-/** An upper bound of the size of a batch with only this record. */
-function bytesOf({ key, value, headers }: EncodedRecord): number {
-  let bytes = framingBytes + (key?.length ?? 0) + (value?.length ?? 0);
-  if (headers === undefined) return bytes;
-  for (const [name, content] of headers) bytes += headerFramingBytes + 3 * name.length + (content?.length ?? 0);
-  return bytes;
 }

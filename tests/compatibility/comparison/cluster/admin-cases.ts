@@ -46,7 +46,7 @@ type CaseOf<Call extends Method> =
         Part<'options', Exclude<keyof NonNullable<Options>, keyof AdminCallOptions>>
     : never;
 
-export const callsWithoutOptions = ['close', 'requestTopic'] as const;
+export const callsWithoutOptions = ['close', 'requestTopic', 'unwritableTopics'] as const;
 type Cases = {
   readonly [Call in CallsOf<Admin> as Exclude<Call[0], (typeof callsWithoutOptions)[number]>]: CaseOf<Call[1]>;
 };

@@ -19,6 +19,7 @@ import type {
 import { applies, reads, validates } from '../declared-call.ts';
 import type { Outcomes } from '../outcomes.ts';
 import { requestTopic } from '../request-topic.ts';
+import { unwritableTopics } from '../unwritable-topics.ts';
 
 /** The calls of `Admin` for topics and their offsets. */
 export abstract class TopicCalls {
@@ -55,6 +56,12 @@ export abstract class TopicCalls {
   requestTopic(name: string): Promise<KafkaError | undefined> {
     const { calls, cluster } = partsOf(this);
     return calls.run(applies('requestTopic'), {}, (limit) => requestTopic(cluster, name, limit));
+  }
+
+  /** @internal Returns those of the topics to which the brokers would not let this user write. */
+  unwritableTopics(names: readonly string[]): Promise<string[]> {
+    const { calls, cluster } = partsOf(this);
+    return calls.run(reads('unwritableTopics'), {}, (limit) => unwritableTopics(cluster, names, limit));
   }
 
   /** Lists topics, sorted by name. Internal topics are included only with `includeInternal`. */
