@@ -168,7 +168,7 @@ describe('MirrorSource', { timeout: 180_000 }, () => {
     await source.deleteRecords([{ topic: 'again', partition: 0, beforeOffset: 4n }]).orThrow();
     await start('Source', 'again', { 'refresh.topics.enabled': 'false', 'sync.topic.configs.enabled': 'false' });
     await soon(() => copied('again')).toEqual([...'abe']);
-    expect(worker.logs()).toContain('deleted offsets 2 to 3');
+    expect(worker.logs()).toContain('again-0 offsets 2 to 3');
     await source.deleteTopics(['again']).orThrow();
     await create('again', '1234567');
     await soon(() => copied('again')).toEqual([...'abe1234567']);
@@ -271,7 +271,7 @@ describe('MirrorCheckpoint', { timeout: 180_000 }, () => {
     consumer.subscribe(['old.moved']);
     expect((await consumer.poll(60_000)).map(({ value }) => String(value))).toEqual([...'cdef']);
     await commit(source, 'billing', 'moved', 3n);
-    await soon(() => worker.logs()).toContain('the group has members in the target');
+    await soon(() => worker.logs()).toContain('groups have members in the target');
     await consumer.commitSync();
     await consumer.close();
     await commit(source, 'billing', 'moved', 1n);

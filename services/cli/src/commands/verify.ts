@@ -15,6 +15,11 @@ const clusterFlags = {
     doc: 'Groups to leave out (default: console-consumer-.*,__.*)',
   },
   prefix: { kind: 'value', value: 'text', doc: 'Text before the name of each copy, such as old.' },
+  'before-move': {
+    kind: 'value',
+    value: 'group',
+    doc: 'Check only that this stopped group would skip no record if it started in the copy',
+  },
   moved: { kind: 'switch', doc: 'Clients have moved to the copy, so it may have newer records and group offsets' },
   'allow-extra': { kind: 'switch', doc: 'Accept additional records in the copy, such as duplicates after a crash' },
   'max-keys': { kind: 'value', value: 'count', doc: 'Keys of a compacted partition in memory (default: 500000)' },
@@ -49,6 +54,7 @@ export const command: Command<typeof flags> = {
   summary:
     'Compares a cluster or an SQL table with its copy while both are in use, and changes nothing. The exit status is 0 if they are equal, 1 after a difference or an error, and 2 if the comparison is incomplete. See docs/connect/verify.md.',
   usage: `naru verify --source <host:port> --target <host:port> [--topics <regex>]
+       naru verify --source <host:port> --target <host:port> --before-move <group>
        naru verify --source <jdbc:…> --target <jdbc:…> --table <name>`,
   flags,
   run: async (argv) => {
@@ -99,7 +105,11 @@ function listOf(words: readonly string[], byDefault: readonly string[] = []): re
 }
 
 async function verifyClusters(values: Values, common: ComparisonOptions): Promise<string> {
-  const { compareClusters, matcher } = await import('@naru/connect/verify');
+  const group = values['before-move'];
+  if (group === '') throw new UsageError('--before-move needs the name of a group');
+  if (group !== undefined && (values.moved || values.groups.length + values['exclude-groups'].length > 0))
+    throw new UsageError('--before-move cannot be combined with --moved, --groups or --exclude-groups');
+  const { compareBeforeMove, compareClusters, matcher } = await import('@naru/connect/verify');
   const options = {
     ...common,
     isTopic: matcher(listOf(values.topics, ['.*'])),
@@ -115,7 +125,9 @@ async function verifyClusters(values: Values, common: ComparisonOptions): Promis
   const settingsOf = (file: string | undefined) => connectionSettings(readClientSettings(file));
   return withClient({ 'bootstrap-server': values.source }, settingsOf(values['source-config']), (source) =>
     withClient({ 'bootstrap-server': values.target }, settingsOf(values['target-config']), (target) =>
-      compareClusters(source, target, options),
+      group === undefined
+        ? compareClusters(source, target, options)
+        : compareBeforeMove(source, target, group, options),
     ),
   );
 }

@@ -3,7 +3,7 @@ import { existingTopics, offsetsAt } from '../connectors/mirror/flow.ts';
 import { keepsLess, retentionSettings } from '../connectors/mirror/retention.ts';
 import { settingsOf } from '../connectors/mirror/topic-sync.ts';
 import { type ClusterOptions, type Findings, Patience } from './comparison.ts';
-import { Cursor } from './cursor.ts';
+import { Cursor, consumerSettings } from './cursor.ts';
 import { GroupComparison } from './groups.ts';
 import { compareLatestValues } from './latest-values.ts';
 import type { PartitionPair } from './partition-pair.ts';
@@ -17,13 +17,6 @@ interface Copied extends TopicPartition {
 
 /** The number of partitions that are compared at the same time, which hides the latency of the brokers. */
 const lanesMax = 4;
-const consumerSettings = {
-  'isolation.level': 'read_committed',
-  'auto.offset.reset': 'earliest',
-  'enable.auto.commit': false,
-  // A fetch that waits at the end of one partition delays the next partition.
-  'fetch.max.wait.ms': 20,
-} as const;
 
 /** Compares topics and groups with their copies, and returns what it has compared. It writes to neither cluster. */
 export async function compareClusters(source: Client, target: Client, options: ClusterOptions): Promise<string> {

@@ -5,6 +5,14 @@ const pollMs = 100;
 /** A partition that has no leader must not make the comparison wait without end. */
 const emptyPollsMax = 600;
 
+export const consumerSettings = {
+  'isolation.level': 'read_committed',
+  'auto.offset.reset': 'earliest',
+  'enable.auto.commit': false,
+  // A fetch that waits at the end of one partition delays the next partition.
+  'fetch.max.wait.ms': 20,
+} as const;
+
 /** Reads the committed records of a partition up to an end offset. It holds one poll. */
 export class Cursor {
   /** The records of the last poll, and the index of the next one. */

@@ -1,4 +1,4 @@
-import type { Admin, TopicPartition } from '@naru/client';
+import type { Admin, GroupOffset, TopicPartition } from '@naru/client';
 import { partitionKey } from '../api/partition-key.ts';
 import type { ClusterOptions, Patience } from './comparison.ts';
 import type { Mark } from './partition-pair.ts';
@@ -40,7 +40,7 @@ export class GroupComparison {
           findings.omission(`group ${groupId} is a share group, whose progress is not copied; ${advice}`);
         continue;
       }
-      const copiedOf = await committed(this.#target, groupId, this.#options.prefix);
+      const copiedOf = committed(await this.#target.listGroupOffsets(groupId), this.#options.prefix);
       const marks = (await this.#source.listGroupOffsets(groupId)).flatMap(({ topic, partition, offset }) =>
         offset !== undefined && topics.has(topic)
           ? [{ topic, partition, offset, copied: copiedOf({ topic, partition }) }]
@@ -61,8 +61,8 @@ export class GroupComparison {
     for (const [group, marks] of this.#byGroup) {
       let verdicts: Verdict[];
       do {
-        const copiedOf = await committed(this.#target, group, this.#options.prefix);
-        const currentOf = await committed(this.#source, group, '');
+        const copiedOf = committed(await this.#target.listGroupOffsets(group), this.#options.prefix);
+        const currentOf = committed(await this.#source.listGroupOffsets(group), '');
         verdicts = marks.flatMap((mark) => this.#judge(mark, copiedOf(mark), currentOf(mark) !== mark.offset));
       } while (verdicts.some(([kind]) => kind === 'difference') && (await patience.pause()));
       for (const [kind, text] of verdicts) this.#options.findings[kind](`group ${group}, ${text}`);
@@ -78,17 +78,15 @@ export class GroupComparison {
     if (copiedNow === undefined) return [['difference', `${subject}, where the group has no offset`]];
     const copied = isActive ? (mark.copied ?? low) : copiedNow;
     const text = `${subject}, where the group is at ${copied}`;
-    if (copied > high) return [isMoved ? ['remark', text] : ['difference', `${text} and would skip records`]];
+    const skip = `${text} and would skip records; unless it has moved, reset its offset in the copy to ${high}`;
+    if (copied > high) return [isMoved ? ['remark', text] : ['difference', skip]];
     if (copied >= low || isActive) return [];
     return [[isExact && !allowsExtra ? 'difference' : 'remark', `${text} and would read records again`]];
   }
 }
 
-async function committed(
-  admin: Admin,
-  group: string,
-  prefix: string,
-): Promise<(one: TopicPartition) => bigint | undefined> {
-  const offsets = new Map((await admin.listGroupOffsets(group)).map((one) => [partitionKey(one), one.offset]));
+/** Returns a lookup of the offsets by the partitions of the source. */
+export function committed(all: readonly GroupOffset[], prefix: string): (one: TopicPartition) => bigint | undefined {
+  const offsets = new Map(all.map((one) => [partitionKey(one), one.offset]));
   return (one) => offsets.get(prefix + partitionKey(one));
 }

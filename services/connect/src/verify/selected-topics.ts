@@ -1,4 +1,4 @@
-import type { Admin } from '@naru/client';
+import type { Admin, TopicListing } from '@naru/client';
 import { ConnectError } from '../api/errors.ts';
 import { internalTopic } from '../connectors/mirror/flow.ts';
 import { flowSettings, matcher } from '../connectors/mirror/settings.ts';
@@ -6,15 +6,25 @@ import type { ClusterOptions } from './comparison.ts';
 
 const workerTopic = /^connect-(configs|offsets|status)$/;
 
-/** Returns the topics to compare, and names the other matching ones, because the source may be switched off. */
-export async function selectedTopics(source: Admin, target: Admin, options: ClusterOptions): Promise<string[]> {
-  const { prefix, isTopic, isExcludedTopic, findings } = options;
+/** Fails if each topic would be compared with itself. Returns the topics of both sides. */
+export async function checkTwoClusters(
+  source: Admin,
+  target: Admin,
+  prefix: string,
+): Promise<{ topics: TopicListing[]; copies: TopicListing[]; isOneCluster: boolean }> {
   const [one, other] = [await source.describeCluster(), await target.describeCluster()];
   const [topics, copies] = [await source.listTopics(), await target.listTopics()];
   // Clusters that were set up from the same example can have the same id, but their topics cannot.
   const ids = new Set(copies.map(({ topicId }) => topicId));
   const isOneCluster = one.clusterId === other.clusterId && topics.some(({ topicId }) => ids.has(topicId));
   if (isOneCluster && prefix === '') throw new ConnectError('the source and the target are the same cluster');
+  return { topics, copies, isOneCluster };
+}
+
+/** Returns the topics to compare, and names the other matching ones, because the source may be switched off. */
+export async function selectedTopics(source: Admin, target: Admin, options: ClusterOptions): Promise<string[]> {
+  const { prefix, isTopic, isExcludedTopic, findings } = options;
+  const { topics, copies, isOneCluster } = await checkTwoClusters(source, target, prefix);
   const copied = new Set(copies.map(({ name }) => name));
   const isExcludedByDefault = matcher(isExcludedTopic ? [] : flowSettings['topics.exclude'].default);
   const selected: string[] = [];

@@ -59,7 +59,11 @@ export class Flow {
   private constructor(context: TaskContext<FlowConfig>) {
     const { config, properties, client, log } = context;
     this.#context = context;
-    this.sourceClient = new Client({ ...clientSettings(properties, 'source.cluster.'), logger: log });
+    this.sourceClient = new Client({
+      ...clientSettings(properties, 'source.cluster.'),
+      logger: log,
+      runtime: client.runtime,
+    });
     this.source = this.sourceClient.admin(clientSettings(properties, 'source.admin.'));
     this.target = client.admin();
     const keepsNames = config['replication.policy.class'].endsWith('IdentityReplicationPolicy');
@@ -108,7 +112,7 @@ export class Flow {
   }
 
   async #checkClusters(): Promise<void> {
-    const { properties, log, signal } = this.#context;
+    const { properties, log, signal, client } = this.#context;
     const idOf = async (admin: Admin): Promise<string> => (await admin.describeCluster({ signal })).clusterId;
     const targetId = await idOf(this.target);
     this.#isOneCluster = (await idOf(this.source)) === targetId;
@@ -116,7 +120,11 @@ export class Flow {
       throw new ConnectError("each topic would be copied into itself: the source must not be the worker's cluster");
     }
     if (!properties['target.cluster.bootstrap.servers']) return;
-    const named = new Client({ ...clientSettings(properties, 'target.cluster.'), logger: log });
+    const named = new Client({
+      ...clientSettings(properties, 'target.cluster.'),
+      logger: log,
+      runtime: client.runtime,
+    });
     if ((await idOf(named.admin()).finally(() => named.close())) === targetId) return;
     throw new ConnectError(
       "'target.cluster.bootstrap.servers' is not the worker's cluster: use a worker of the target",

@@ -4,8 +4,10 @@ import { partitionKey } from '../../api/partition-key.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import type { SourceFields } from '../../api/record.ts';
 import { existingTopics, Flow, flowDefinition, offsetsAt, type TopicPair } from './flow.ts';
+import { type GroupProblemKind, groupProblem, shareGroupProblem } from './group-problems.ts';
 import { encodeKey, encodeValue, ensureInternalTopic } from './internal-topics.ts';
 import { OffsetSyncs } from './offset-syncs.ts';
+import { failureOf, isLocal, type Problem, ProblemWarnings, withoutFailing } from './problems.ts';
 import { flowSettings, matcher, patterns, replicas, seconds } from './settings.ts';
 
 const settings = {
@@ -46,6 +48,20 @@ interface Checkpoint extends TopicPartition {
   readonly topicIds: string;
   /** The source offset of the previous checkpoint, unless a topic was created again since. */
   readonly previous: SourceFields | undefined;
+  /** The last translation that the group has had in the target, or -1. Only such an offset may be moved back. */
+  synced: number;
+  /** Whether the target has refused to commit the translation. */
+  isRefused?: boolean;
+}
+
+/** What a round knows about both clusters. */
+interface Round {
+  /** By the names of the topics in the source. */
+  readonly pairs: Map<string, TopicPair>;
+  readonly copies: Set<string>;
+  /** Whether a group of the target has members. */
+  readonly isRunning: Map<string, boolean>;
+  readonly problems: Problem[];
 }
 
 class CheckpointTask {
@@ -55,7 +71,6 @@ class CheckpointTask {
   readonly #topic: string;
   /** The source offsets that this task has yielded, by group and partition. */
   readonly #yielded = new Map<string, Map<string, SourceFields>>();
-  #shareGroups = new Set<string>();
 
   constructor(flow: Flow, context: Context) {
     const { 'source.cluster.alias': alias, 'replication.policy.separator': separator } = context.config;
@@ -67,83 +82,155 @@ class CheckpointTask {
 
   async *read(): AsyncGenerator<SourceItem[]> {
     const { config, clock, log, requestCommit } = this.#context;
-    const { source: origin, target } = this.#flow;
-    const isSelected = matcher(config.groups, config['groups.exclude']);
+    const { target } = this.#flow;
+    const warnings = new ProblemWarnings(this.#context);
     const pause = Math.min(config['emit.checkpoints.interval.seconds'], config['sync.group.offsets.interval.seconds']);
     await ensureInternalTopic(target, this.#topic, config['checkpoints.topic.replication.factor']);
     for (; ; await clock.sleep(pause * 1_000)) {
-      const pairs = await this.#flow.pairs(await this.#flow.selectedTopics());
-      if (pairs.size === 0 || (await existingTopics(target, [this.#syncs.topic])).size === 0) {
+      const round = await this.#survey();
+      if (round.pairs.size === 0 || (await existingTopics(target, [this.#syncs.topic])).size === 0) {
         log.warn({}, 'nothing is copied yet: a MirrorSource needs the same alias, topics and replication policy');
+      } else {
+        await this.#syncs.load();
+        yield* this.#checkpoints(round);
+        requestCommit();
+      }
+      await warnings.show(round.problems);
+    }
+  }
+
+  async #survey(): Promise<Round> {
+    const problems: Problem[] = [];
+    const headline = 'the offsets in topics cannot be translated';
+    const pairs = await withoutFailing(
+      await this.#flow.selectedTopics(),
+      (topics) => this.#flow.pairs(topics),
+      ({ name }, error) => problems.push(failureOf('topic', headline, name, error)),
+    );
+    const groups = this.#context.config['sync.group.offsets.enabled'] ? await this.#flow.target.listGroups() : [];
+    const consumerGroups = groups.filter(({ type }) => type.toLowerCase() !== 'share');
+    return {
+      pairs: new Map(pairs),
+      copies: new Set(pairs.map(([, pair]) => pair.target)),
+      isRunning: new Map(consumerGroups.map(({ groupId, state }) => [groupId, state !== 'Empty'])),
+      problems,
+    };
+  }
+
+  async *#checkpoints(round: Round): AsyncGenerator<SourceItem[]> {
+    const { config } = this.#context;
+    const { source: origin } = this.#flow;
+    const isSelected = matcher(config.groups, config['groups.exclude']);
+    const groups = new Set<string>();
+    for (const { groupId, type } of await origin.listGroups()) {
+      if (!isSelected(groupId)) continue;
+      // The progress of a share group is not a single offset that could be translated.
+      if (type.toLowerCase() === 'share') round.problems.push(shareGroupProblem(groupId));
+      else groups.add(groupId);
+    }
+    // A group that was deleted in the source may return there, and start from the beginning.
+    const all = new Set([...groups, ...[...round.isRunning.keys()].filter(isSelected)]);
+    for (const group of this.#yielded.keys()) if (!all.has(group)) this.#yielded.delete(group);
+    for (const group of all) {
+      let checkpoints: Checkpoint[] = [];
+      try {
+        if (groups.has(group)) checkpoints = await this.#translate(group, await origin.listGroupOffsets(group), round);
+        if (config['sync.group.offsets.enabled']) await this.#sync(group, checkpoints, round, groups.has(group));
+      } catch (error) {
+        if (!isLocal(error)) throw error;
+        round.problems.push(failureOf('group', 'the offsets of groups cannot be copied', group, error));
         continue;
       }
-      await this.#syncs.load();
-      const groups = await this.#consumerGroups(isSelected);
-      for (const group of this.#yielded.keys()) if (!groups.has(group)) this.#yielded.delete(group);
-      for (const group of groups) {
-        const checkpoints = await this.#translate(group, await origin.listGroupOffsets(group), pairs);
-        if (config['sync.group.offsets.enabled'] && checkpoints.length > 0) await this.#commit(group, checkpoints);
-        yield checkpoints.flatMap((checkpoint) => this.#itemIfChanged(group, checkpoint));
-      }
-      requestCommit();
+      yield checkpoints.flatMap((checkpoint) => this.#itemsIfChanged(group, checkpoint));
     }
   }
 
-  /** Warns once about each selected share group, whose progress is not a single offset that could be translated. */
-  async #consumerGroups(isSelected: (group: string) => boolean): Promise<Set<string>> {
-    const [groups, shares] = [new Set<string>(), new Set<string>()];
-    for (const { groupId, type } of await this.#flow.source.listGroups()) {
-      if (isSelected(groupId)) (type.toLowerCase() === 'share' ? shares : groups).add(groupId);
-    }
-    const warning = 'the progress of a share group is not copied: set its offsets with kafka-share-groups.sh';
-    for (const group of shares) if (!this.#shareGroups.has(group)) this.#context.log.warn({ group }, warning);
-    this.#shareGroups = shares;
-    return groups;
+  #stored(group: string, { topic, partition }: TopicPartition): SourceFields | undefined {
+    const yielded = this.#yielded.get(group)?.get(partitionKey({ topic, partition }));
+    return yielded ?? this.#context.offsets.get({ group, topic, partition });
   }
 
-  async #translate(group: string, offsets: GroupOffset[], pairs: Map<string, TopicPair>): Promise<Checkpoint[]> {
-    const checkpoints = offsets.flatMap(({ topic, partition, offset: committed, metadata }): Checkpoint[] => {
+  async #translate(group: string, offsets: GroupOffset[], { pairs, problems }: Round): Promise<Checkpoint[]> {
+    const translated = offsets.flatMap(({ topic, partition, offset: committed, metadata }) => {
       const pair = pairs.get(topic);
       if (pair === undefined || partition >= pair.partitions || committed === undefined) return [];
       const copy = { topic: pair.target, partition };
-      const stored = this.#yielded.get(group)?.get(partitionKey(copy)) ?? this.#context.offsets.get({ group, ...copy });
+      const stored = this.#stored(group, copy);
       const previous = stored?.topicIds === pair.topicIds ? stored : undefined;
       const upstreamOffset = Number(committed);
       // The map becomes coarser over time, so an earlier translation can be the more exact one.
       const floor = Number(previous?.upstreamOffset) <= upstreamOffset ? Number(previous?.offset) : 0;
-      const offset = Math.max(floor, this.#syncs.of(pair, partition).map.translate(upstreamOffset));
-      return [{ ...copy, upstreamOffset, offset, metadata, topicIds: pair.topicIds, previous }];
+      const mapped = this.#syncs.of(pair, partition).map.translate(upstreamOffset);
+      const synced = Number(previous?.__synced ?? previous?.offset ?? -1);
+      const known = { upstreamOffset, metadata, topicIds: pair.topicIds, previous, synced };
+      return [{ ...copy, ...known, offset: Math.max(floor, mapped), mapped, origin: { topic, partition } }];
     });
+    const startOf = await offsetsAt(this.#flow.target, translated, 'earliest');
+    const early = translated.filter((one) => one.mapped < startOf(one) && one.offset <= startOf(one));
+    const origins = early.map(({ origin }) => origin);
+    const originStartOf = await offsetsAt(this.#flow.source, origins, 'earliest');
+    const expired = early.filter((one) => one.upstreamOffset >= originStartOf(one.origin));
+    if (expired.length > 0) problems.push(groupProblem('expired', group, expired));
     // From an offset that is out of range, `auto.offset.reset` would move a consumer to the end.
-    const startOf = await offsetsAt(this.#flow.target, checkpoints, 'earliest');
-    return checkpoints.map((one) => ({ ...one, offset: Math.max(one.offset, Number(startOf(one))) }));
+    return translated.map((one) => ({ ...one, offset: Math.max(one.offset, Number(startOf(one))) }));
   }
 
-  /** An offset moves back only if this connector has committed it, so a group that has moved keeps its progress. */
-  async #commit(group: string, checkpoints: readonly Checkpoint[]): Promise<void> {
-    const { target } = this.#flow;
-    const committed = new Map((await target.listGroupOffsets(group)).map((one) => [partitionKey(one), one.offset]));
-    const changes = checkpoints.flatMap(({ topic, partition, offset, metadata, previous }) => {
-      const current = Number(committed.get(partitionKey({ topic, partition })) ?? -1);
-      const isDue = offset > current || (offset < current && current === previous?.offset);
-      return isDue ? [{ topic, partition, offset: BigInt(offset), metadata }] : [];
+  /**
+   * Compares the translations with the offsets that the group has in the target now, and commits those that are due.
+   * An offset that the group has committed itself never moves back, so a group that has moved keeps its progress.
+   */
+  async #sync(group: string, checkpoints: readonly Checkpoint[], round: Round, isInSource: boolean): Promise<void> {
+    if (checkpoints.length === 0 && !round.isRunning.has(group)) return;
+    const report = (kind: GroupProblemKind, partitions: readonly TopicPartition[]): void => {
+      if (partitions.length > 0) round.problems.push(groupProblem(kind, group, partitions));
+    };
+    const actual = new Map((await this.#flow.target.listGroupOffsets(group)).map((one) => [partitionKey(one), one]));
+    const [due, ahead]: [Checkpoint[], Checkpoint[]] = [[], []];
+    for (const one of checkpoints) {
+      const current = Number(actual.get(partitionKey(one))?.offset ?? -1);
+      actual.delete(partitionKey(one));
+      if (current === one.offset) one.synced = current;
+      else (current < one.offset || current === one.synced ? due : ahead).push(one);
+    }
+    if (await this.#commit(group, due)) for (const one of due) one.synced = one.offset;
+    else for (const one of due) one.isRefused = true;
+    // Without an offset in the source, the group may need all records.
+    const untranslated = [...actual.values()].filter(
+      (one) => one.offset && round.copies.has(one.topic) && (isInSource || this.#stored(group, one) !== undefined),
+    );
+    const hasMoved = round.isRunning.get(group) && ahead.every(({ synced, offset }) => synced === offset);
+    report(hasMoved ? 'moved' : 'ahead', [...ahead, ...untranslated]);
+    report(
+      'refused',
+      due.filter(({ isRefused }) => isRefused),
+    );
+  }
+
+  /** Returns false if the group has members. */
+  async #commit(group: string, checkpoints: readonly Checkpoint[]): Promise<boolean> {
+    const changes = checkpoints.map(({ topic, partition, offset, metadata }) => {
+      return { topic, partition, offset: BigInt(offset), metadata };
     });
-    if (changes.length === 0) return;
     try {
-      await target.alterGroupOffsets(group, changes).orThrow();
+      if (changes.length > 0) await this.#flow.target.alterGroupOffsets(group, changes).orThrow();
+      return true;
     } catch (error) {
-      if (!(error instanceof UnknownMemberIdError)) throw error;
-      this.#context.log.info({ group }, 'the group has members in the target, so its offsets are not changed');
+      if (error instanceof UnknownMemberIdError) return false;
+      throw error;
     }
   }
 
-  #itemIfChanged(group: string, checkpoint: Checkpoint): SourceItem[] {
-    const { topic, partition, upstreamOffset, offset, metadata, topicIds, previous } = checkpoint;
-    if (previous?.upstreamOffset === upstreamOffset && previous.offset === offset) return [];
-    const position = { partition: { group, topic, partition }, offset: { upstreamOffset, offset, topicIds } };
-    this.#yielded.set(group, (this.#yielded.get(group) ?? new Map()).set(partitionKey(checkpoint), position.offset));
-    if (!this.#context.config['emit.checkpoints.enabled']) return [position];
+  /** A refused translation is not stored, because users wait for the stored one before they move a group. */
+  #itemsIfChanged(group: string, checkpoint: Checkpoint): SourceItem[] {
+    const { topic, partition, upstreamOffset, offset, metadata, topicIds, previous, synced, isRefused } = checkpoint;
+    const isSame = previous?.upstreamOffset === upstreamOffset && previous.offset === offset;
+    if (isSame && (previous.__synced ?? offset) === synced) return [];
     const value = encodeValue(BigInt(upstreamOffset), BigInt(offset), metadata);
-    return [{ ...position, topic: this.#topic, kafkaPartition: 0, key: encodeKey(group, topic, partition), value }];
+    const record = { topic: this.#topic, kafkaPartition: 0, key: encodeKey(group, topic, partition), value };
+    const records = isSame || !this.#context.config['emit.checkpoints.enabled'] ? [] : [record];
+    if (isRefused) return records;
+    const fields = { upstreamOffset, offset, topicIds, ...(synced !== offset && { __synced: synced }) };
+    this.#yielded.set(group, (this.#yielded.get(group) ?? new Map()).set(partitionKey(checkpoint), fields));
+    return [{ partition: { group, topic, partition }, offset: fields, ...records[0] }];
   }
 }

@@ -1,52 +1,36 @@
-import { createHash } from 'node:crypto';
-import type { Consumer, ConsumerRecord, TopicPartition } from '@naru/client';
-import { type SourceConnector, type SourceContext, source, type TaskClock } from '../../api/connector.ts';
+import {
+  type Consumer,
+  type ConsumerRecord,
+  CorruptRecordError,
+  KafkaError,
+  LogTruncationError,
+  OffsetOutOfRangeError,
+  RecordDeserializationError,
+} from '@naru/client';
+import { type SourceConnector, type SourceItem, source, type TaskClock } from '../../api/connector.ts';
+import { DataError } from '../../api/errors.ts';
 import { partitionKey } from '../../api/partition-key.ts';
-import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import type { SourceRecord } from '../../api/record.ts';
-import { clientSettings, Flow, flowDefinition, offsetsAt, type TopicPair } from './flow.ts';
+import { Copies, type Copy, type MirrorContext, reportGap } from './copies.ts';
+import { clientSettings, Flow, flowDefinition } from './flow.ts';
 import { ensureInternalTopic } from './internal-topics.ts';
-import { type OffsetSync, OffsetSyncs } from './offset-syncs.ts';
-import { flowSettings, replicas, seconds } from './settings.ts';
-import { TopicSync, topicSyncSettings } from './topic-sync.ts';
-
-const settings = {
-  ...flowSettings,
-  ...topicSyncSettings,
-  'refresh.topics.enabled': { type: 'boolean', default: true, doc: 'Whether a running task looks for new topics.' },
-  'refresh.topics.interval.seconds': { ...seconds, default: 30, doc: 'How often new topics and partitions are found.' },
-  'sync.topic.configs.enabled': { type: 'boolean', default: true, doc: 'Whether changed topic settings are copied.' },
-  'sync.topic.configs.interval.seconds': { ...seconds, default: 600, doc: 'How often topic settings are copied.' },
-  'sync.topic.acls.enabled': {
-    type: 'boolean',
-    default: false,
-    refuse: (isEnabled: boolean) => (isEnabled ? 'ACLs are not copied: create them with kafka-acls.sh' : undefined),
-    doc: 'Must be false, because ACLs are not copied.',
-  },
-  'emit.offset-syncs.interval.seconds': { ...seconds, default: 5, doc: 'How often the offset maps are stored.' },
-  'offset-syncs.topic.replication.factor': { ...replicas, doc: 'The replication factor of the topic of offset maps.' },
-  'source.consumer.auto.offset.reset': {
-    type: 'string',
-    oneOf: ['earliest', 'latest'],
-    default: 'earliest',
-    doc: 'Where the copy of a partition without a stored offset starts.',
-  },
-  'source.consumer.isolation.level': {
-    type: 'string',
-    oneOf: ['read_committed', 'read_uncommitted'],
-    default: 'read_committed',
-    doc: 'With read_uncommitted, the records of aborted transactions are copied as ordinary records.',
-  },
-} as const satisfies PluginSettings;
-
-type Context = SourceContext<PluginConfig<typeof settings>>;
+import { OffsetSyncs } from './offset-syncs.ts';
+import { failureOf, isLocal, manual, type Problem, ProblemWarnings } from './problems.ts';
+import { byteConverters } from './settings.ts';
+import { sourceSettings } from './source-settings.ts';
+import { isCompacted, type Refusal, type TargetLimits } from './target-limits.ts';
+import { settingsOf } from './topic-sync.ts';
 
 const pollMs = 250;
+/** The pause before the next attempt at the partitions that wait. It doubles while any of them waits. */
+const firstRetryMs = 500;
+const retryMsMax = 30_000;
+const stalledMs = 10_000;
 
 /** Copies the topics of another cluster to the worker's cluster. */
 export const MirrorSource: SourceConnector = source({
   ...flowDefinition,
-  config: settings,
+  config: sourceSettings,
   tasks: (_, max) => Array.from({ length: max }, () => ({})),
   supportsExactlyOnce: (config) => config['source.consumer.isolation.level'] === 'read_committed',
   async *read(context) {
@@ -54,69 +38,206 @@ export const MirrorSource: SourceConnector = source({
   },
 });
 
-/** A partition that a task copies. */
-interface Copy {
-  /** The source partition, in the format of MirrorMaker 2. */
-  readonly from: { readonly cluster: string; readonly partition: number; readonly topic: string };
-  readonly pair: TopicPair;
-  readonly sync: OffsetSync;
-  /** The offset after the last record that this task has read. */
-  next?: bigint;
-  /** Whether the task has copied an earlier topic of this name. */
-  readonly isSuccessor: boolean;
-}
-
 class MirrorTask {
   readonly #flow: Flow;
-  readonly #context: Context;
-  readonly #topics: TopicSync;
+  readonly #context: MirrorContext;
   readonly #syncs: OffsetSyncs;
+  readonly #copies: Copies;
+  readonly #warnings: ProblemWarnings;
   readonly #consumer: Consumer;
-  /** Keeps partitions that are no longer assigned, because a broker with stale metadata can omit a topic once. */
-  readonly #copies = new Map<string, Copy>();
+  /** Whether records reach the producer as they were read. Otherwise only the brokers can judge them. */
+  readonly #isVerbatim: boolean;
+  #refreshAtMs = 0;
+  #reportAtMs = 0;
+  #retryMs = firstRetryMs;
 
-  constructor(flow: Flow, context: Context) {
+  constructor(flow: Flow, context: MirrorContext) {
+    const { properties, config } = context;
     this.#flow = flow;
     this.#context = context;
-    this.#topics = new TopicSync(flow, context);
     this.#syncs = new OffsetSyncs(context);
+    this.#copies = new Copies(flow, context, this.#syncs);
+    this.#warnings = new ProblemWarnings(context);
     this.#consumer = flow.sourceClient.consumer({
       'max.poll.records': 5_000,
-      ...clientSettings(context.properties, 'source.consumer.'),
-      'isolation.level': context.config['source.consumer.isolation.level'],
+      ...clientSettings(properties, 'source.consumer.'),
+      'isolation.level': config['source.consumer.isolation.level'],
       'enable.auto.commit': false,
-      // A reset would hide a gap or a re-created topic. The task fails instead, and `#seek` decides after its restart.
+      // A reset would hide a gap or a re-created topic. The next refresh decides instead.
       'auto.offset.reset': 'none',
     });
+    const keepsBytes = Object.entries(byteConverters).every(([key, name]) => (properties[key] ?? name).endsWith(name));
+    this.#isVerbatim = keepsBytes && !properties.transforms?.trim();
   }
 
-  async *read(): AsyncGenerator<SourceRecord[]> {
-    const { config, signal, clock, log } = this.#context;
+  async *read(): AsyncGenerator<SourceItem[]> {
+    const { config, clock, log } = this.#context;
     await ensureInternalTopic(this.#flow.target, this.#syncs.topic, config['offset-syncs.topic.replication.factor']);
     await this.#syncs.load();
-    const refreshSeconds = config['refresh.topics.enabled'] ? config['refresh.topics.interval.seconds'] : Infinity;
+    const syncSeconds = config['sync.topic.configs.enabled'] ? config['sync.topic.configs.interval.seconds'] : Infinity;
     const duties = [
-      every(clock, refreshSeconds, () => this.#refresh()),
-      every(clock, config['sync.topic.configs.interval.seconds'], () => this.#copySettings()),
+      every(clock, syncSeconds, () => this.#copies.syncSettings()),
       every(clock, config['emit.offset-syncs.interval.seconds'], () => this.#syncs.store()),
-      every(clock, 1, () => this.#reportLag()),
     ];
+    this.#watchForStall();
     try {
       for (;;) {
+        if (clock.monotonicMs() >= this.#refreshAtMs) await this.#refresh();
         for (const duty of duties) await duty();
         if (this.#consumer.assignment().length === 0) await clock.sleep(pollMs);
-        else yield (await this.#consumer.poll(pollMs, { signal })).map((record) => this.#copyOf(record));
+        else yield await this.#copiesOf(await this.#poll());
+        if (clock.monotonicMs() < this.#reportAtMs) continue;
+        yield await this.#report();
+        this.#reportAtMs = clock.monotonicMs() + 1_000;
       }
     } finally {
       await this.#syncs.store().catch((err) => log.warn({ err }, 'the latest offset maps were not stored'));
     }
   }
 
-  #copyOf(record: ConsumerRecord): SourceRecord {
-    const copy = this.#copies.get(partitionKey(record)) as Copy;
+  #watchForStall(): void {
+    const { clock, log } = this.#context;
+    clock.after(stalledMs, async () => {
+      if (clock.monotonicMs() > this.#reportAtMs + stalledMs)
+        await this.#copies.restoreAwaited().catch((err) => log.warn({ err }, 'cannot check that the copies exist'));
+      this.#watchForStall();
+    });
+  }
+
+  async #refresh(): Promise<void> {
+    const { config, clock } = this.#context;
+    const ready = new Set(await this.#copies.refresh());
+    this.#consumer.assign([...ready].map(({ from }) => from));
+    for (const copy of this.#copies.all.values()) {
+      if (ready.has(copy) && !copy.isRead) this.#consumer.seek(copy.from, copy.next as bigint);
+      if (!this.#copies.listed.has(copy.from.topic)) {
+        if (copy.problem || copy.lag) reportGap(this.#context, 'vanished', copy, `from offset ${copy.next} on`);
+        [copy.problem, copy.lag] = [undefined, undefined];
+      }
+      copy.isRead = ready.has(copy);
+    }
+    const seconds = config['refresh.topics.enabled'] ? config['refresh.topics.interval.seconds'] : Infinity;
+    this.#refreshAtMs = clock.monotonicMs() + seconds * 1_000;
+    this.#retryMs = this.#obstacles().length > 0 ? Math.min(2 * this.#retryMs, retryMsMax) : firstRetryMs;
+    if (this.#copies.failures.length > 0) this.#retrySoon();
+  }
+
+  #retrySoon(): void {
+    this.#refreshAtMs = Math.min(this.#refreshAtMs, this.#context.clock.monotonicMs() + this.#retryMs);
+  }
+
+  /** Stops reading a partition until the next refresh. */
+  #hold(copy: Copy, problem: Problem | undefined): void {
+    // Without a stored offset, `auto.offset.reset=latest` would pass the record after a restart.
+    if (problem !== undefined && copy.problem === undefined) copy.yielded = undefined;
+    [copy.isRead, copy.problem] = [false, problem];
+    const key = partitionKey(copy.from);
+    this.#consumer.assign(this.#consumer.assignment().filter((one) => partitionKey(one) !== key));
+    this.#retrySoon();
+  }
+
+  async #poll(): Promise<ConsumerRecord[]> {
+    try {
+      return await this.#consumer.poll(pollMs, { signal: this.#context.signal });
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error;
+      const affected = [...this.#copies.all.values()].filter(
+        ({ from, isRead }) =>
+          isRead && from.topic === error.topic && from.partition === (error.partition ?? from.partition),
+      );
+      if (affected.length === 0) throw error;
+      for (const copy of affected) await this.#onReadError(copy, error);
+      return [];
+    }
+  }
+
+  async #onReadError(copy: Copy, error: KafkaError): Promise<void> {
+    const { from, problem } = copy;
+    if (error instanceof CorruptRecordError || error instanceof RecordDeserializationError) {
+      const offset = await this.#consumer.position(from);
+      const remedy = `repair the partition in the source: ${error.message}`;
+      // A second read tells a damaged record from a damaged response.
+      const maySkip = this.#isTolerant && problem?.kind === 'undecodable';
+      this.#refuse(copy, offset, { cause: 'undecodable', reason: 'the record cannot be decoded', remedy }, maySkip);
+      if (maySkip) this.#consumer.seek(from, offset + 1n);
+    } else if (error instanceof LogTruncationError) {
+      reportGap(this.#context, 'truncated', copy, `from offset ${error.offset} to ${error.divergentOffset}`);
+      copy.next = error.divergentOffset;
+      this.#hold(copy, undefined);
+    } else if (error instanceof OffsetOutOfRangeError) this.#hold(copy, undefined);
+    else if (!isLocal(error)) throw error;
+    else
+      this.#hold(copy, failureOf('unreadable', 'partitions cannot be read', `${from.topic}-${from.partition}`, error));
+  }
+
+  get #isTolerant(): boolean {
+    return this.#context.properties['errors.tolerance']?.trim().toLowerCase() === 'all';
+  }
+
+  /**
+   * Leaves out the records that the target would refuse. A refusal by the brokers would fail the task, and it would
+   * come after they have written later records of the partition.
+   */
+  async #copiesOf(records: readonly ConsumerRecord[]): Promise<SourceRecord[]> {
+    const nowMs = this.#context.clock.wallMs();
+    const items: SourceRecord[] = [];
+    const skipsKeyless = new Map<string, boolean>();
+    for (const record of records) {
+      const copy = this.#copies.all.get(partitionKey(record)) as Copy;
+      if (!copy.isRead) continue;
+      let refusal = this.#isVerbatim ? this.#limitsOf(copy).refusalOf(record, nowMs) : undefined;
+      if (refusal !== undefined && !skipsKeyless.has(record.topic)) {
+        skipsKeyless.set(record.topic, await this.#reviewSettings(record.topic));
+        refusal = this.#limitsOf(copy).refusalOf(record, nowMs);
+      }
+      copy.problem = refusal && copy.problem;
+      if (refusal === undefined) items.push(this.#copyOf(copy, record));
+      else {
+        const maySkip = this.#isTolerant || (refusal.cause === 'no-key' && skipsKeyless.get(record.topic) === true);
+        this.#refuse(copy, record.offset, refusal, maySkip);
+      }
+    }
+    return items;
+  }
+
+  #limitsOf({ from }: Copy): TargetLimits {
+    return this.#copies.limits.get(from.topic) as TargetLimits;
+  }
+
+  /** The source may have changed its settings for the record. Returns whether keyless records may be skipped. */
+  async #reviewSettings(topic: string): Promise<boolean> {
+    try {
+      await this.#copies.updateLimits([topic]);
+      if (!this.#context.config['skip.keyless.enabled']) return false;
+      return isCompacted((await settingsOf(this.#flow.source, [topic])).get(topic));
+    } catch (error) {
+      if (isLocal(error)) return false;
+      throw error;
+    }
+  }
+
+  #refuse(copy: Copy, offset: bigint, { cause, reason, remedy }: Refusal, maySkip: boolean): void {
+    const { warnings, errors } = this.#context;
+    const place = `${copy.from.topic}-${copy.from.partition} at offset ${offset}`;
+    copy.next = maySkip ? offset + 1n : offset;
+    if (maySkip) {
+      const steps = [manual('if you need these records, read them from the source before you switch it off')];
+      warnings?.reportGap({ id: cause, message: `records were skipped, because ${reason}`, place, steps });
+      if (this.#isTolerant) errors.report(new DataError(`${place}: ${reason}`));
+      return;
+    }
+    const steps = [manual(remedy), manual('or set errors.tolerance=all to skip every record that cannot be copied')];
+    const headline = 'partitions wait at a record that cannot be copied';
+    this.#hold(copy, { kind: cause, headline, place: `${place} (${reason})`, steps });
+  }
+
+  #copyOf(copy: Copy, record: ConsumerRecord): SourceRecord {
     const { from, pair, sync } = copy;
     const offset = Number(record.offset);
-    copy.next = record.offset + 1n;
+    copy.next = copy.yielded = record.offset + 1n;
+    copy.unwritten++;
+    if (record.timestamp < 0 || !this.#limitsOf(copy).keepsTimestamps) reportGap(this.#context, 'timestamps', copy);
+    if (record.headers.some(([key]) => key.includes('\ufffd'))) reportGap(this.#context, 'headers', copy);
     return {
       partition: from,
       offset: { offset, topicIds: pair.topicIds },
@@ -127,6 +248,7 @@ class MirrorTask {
       timestamp: record.timestamp < 0 ? undefined : record.timestamp,
       headers: record.headers.map(([key, value]) => ({ key, value })),
       onWritten: (written) => {
+        copy.unwritten--;
         // A transform may have dropped the record or sent it elsewhere.
         if (written?.topic !== pair.target || written.partition !== from.partition) return;
         sync.map.add(offset, Number(written.offset));
@@ -135,76 +257,31 @@ class MirrorTask {
     };
   }
 
-  /** A partition belongs to the same task whatever other topics exist, so new topics need no rebalance. */
-  #ownPartitions(topic: string, count: number): number[] {
-    const { task, taskCount } = this.#context;
-    const first = createHash('sha256').update(topic).digest().readUInt32BE();
-    return [...Array(count).keys()].filter((partition) => (first + partition) % taskCount === task);
+  #obstacles(): Problem[] {
+    return [...this.#copies.failures, ...[...this.#copies.all.values()].flatMap(({ problem }) => problem ?? [])];
   }
 
-  async #refresh(): Promise<void> {
-    const cluster = this.#context.config['source.cluster.alias'];
-    const selected = await this.#flow.selectedTopics();
-    const topics = selected.filter(({ name, partitions }) => this.#ownPartitions(name, partitions.length).length > 0);
-    const before = new Set(this.#consumer.assignment().map(partitionKey));
-    const assigned: TopicPartition[] = [];
-    const added: Copy[] = [];
-    for (const pair of await this.#topics.create(topics)) {
-      for (const partition of this.#ownPartitions(pair.source, pair.partitions)) {
-        const from = { cluster, partition, topic: pair.source };
-        const key = partitionKey(from);
-        const known = this.#copies.get(key);
-        const copy =
-          known?.pair.topicIds === pair.topicIds
-            ? known
-            : { from, pair, sync: this.#syncs.of(pair, partition), isSuccessor: known !== undefined };
-        this.#copies.set(key, copy);
-        assigned.push(from);
-        if (copy !== known || !before.has(key)) added.push(copy);
-      }
+  /**
+   * Updates the lag and the warnings. Returns the positions that have advanced without a record, because a later
+   * deletion of skipped records or of transaction markers is no gap.
+   */
+  async #report(): Promise<SourceItem[]> {
+    const positions: SourceItem[] = [];
+    // The lag is NaN until it is known for all partitions, so that 0 always means that the task has caught up.
+    let total = 0;
+    for (const copy of this.#copies.all.values()) {
+      const { from, pair, isRead } = copy;
+      if (!this.#copies.listed.has(from.topic)) continue;
+      if (isRead) copy.lag = this.#consumer.currentLag(from);
+      total += isRead ? Number(copy.lag) : Number.NaN;
+      if (isRead && copy.lag === 0n) [copy.next, copy.problem] = [await this.#consumer.position(from), undefined];
+      if (copy.next === undefined || copy.next === copy.yielded) continue;
+      positions.push({ partition: from, offset: { offset: Number(copy.next) - 1, topicIds: pair.topicIds } });
+      copy.yielded = copy.next;
     }
-    this.#consumer.assign(assigned);
-    await this.#seek(added);
-    await this.#topics.copySettings([...new Set(added.map(({ from }) => from.topic))], 'limits');
-    // A client may have caused the brokers to create the copy with their default retention.
-    await this.#copySettings(added.map(({ from }) => from));
-  }
-
-  async #seek(copies: readonly Copy[]): Promise<void> {
-    const { config, offsets, log } = this.#context;
-    const partitions = copies.map(({ from }) => from);
-    const startOf = await offsetsAt(this.#flow.source, partitions, 'earliest');
-    const endOf = await offsetsAt(this.#flow.source, partitions, 'latest');
-    const firstOf = config['source.consumer.auto.offset.reset'] === 'latest' ? endOf : startOf;
-    for (const { from, pair, next, isSuccessor } of copies) {
-      const { offset, topicIds = pair.topicIds } = offsets.get(from) ?? {};
-      const wanted = next ?? (offset === undefined || offset === null ? firstOf(from) : BigInt(offset) + 1n);
-      const [start, end] = [startOf(from), endOf(from)];
-      let problem: string | undefined;
-      if (next === undefined && (isSuccessor || topicIds !== pair.topicIds))
-        problem = 'the topic or its copy was created again';
-      else if (wanted < start)
-        problem = `the source deleted offsets ${wanted} to ${start - 1n} before they were copied`;
-      else if (wanted > end) problem = `the source was truncated from offset ${wanted} to ${end}`;
-      if (problem !== undefined) log.warn(from, `${problem}; copying continues at the beginning of the partition`);
-      this.#consumer.seek(from, problem === undefined ? wanted : start);
-    }
-  }
-
-  async #copySettings(partitions = this.#consumer.assignment()): Promise<void> {
-    if (!this.#context.config['sync.topic.configs.enabled']) return;
-    const firsts = partitions.filter(({ partition }) => partition === 0);
-    await this.#topics.copySettings(
-      firsts.map(({ topic }) => topic),
-      'all',
-    );
-  }
-
-  /** The lag is NaN until it is known for all partitions, so that 0 always means that the task has caught up. */
-  #reportLag(): void {
-    const lags = this.#consumer.assignment().map((partition) => Number(this.#consumer.currentLag(partition)));
-    const total = lags.reduce((sum, lag) => sum + lag, 0);
-    this.#context.gauge('mirror_lag_records', total);
+    this.#context.gauge('mirror_lag_records', this.#copies.failures.length > 0 ? Number.NaN : total);
+    await this.#warnings.show([...this.#obstacles(), ...this.#copies.unsynced]);
+    return positions;
   }
 }
 

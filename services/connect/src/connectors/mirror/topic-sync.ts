@@ -2,6 +2,7 @@ import { type Admin, type ConfigEntry, InvalidConfigError, type TopicDescription
 import type { TaskContext } from '../../api/connector.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import { existingTopics, type Flow, type TopicPair } from './flow.ts';
+import { manual } from './problems.ts';
 import { keepsLess, retentionSettings } from './retention.ts';
 import { matcher, patterns, replicas } from './settings.ts';
 
@@ -100,7 +101,8 @@ export class TopicSync {
     const shape = { name, partitions, replicationFactor: config['replication.factor'] };
     const create = (configs: Record<string, string>, validateOnly = false): Promise<unknown> =>
       this.#flow.target.createTopics([{ ...shape, configs }], { ifNotExists: true, validateOnly }).orThrow();
-    const configs = this.#wanted((await settingsOf(this.#flow.source, [topic])).get(topic) ?? []);
+    const entries = (await settingsOf(this.#flow.source, [topic])).get(topic) ?? [];
+    const configs = this.#wanted(entries);
     await create(configs).catch(async (error) => {
       if (!(error instanceof InvalidConfigError)) throw error;
       for (const [key, value] of Object.entries(configs)) {
@@ -108,7 +110,9 @@ export class TopicSync {
       }
       await create(configs);
     });
-    log.info({ topic: name, partitions }, 'created the copy of a topic');
+    const excluded = entries.filter((one) => one.source === 'dynamic-topic' && !this.#isCopied(one.name));
+    const excludedSettings = Object.fromEntries(excluded.map((one) => [one.name, one.value]));
+    log.info({ topic: name, partitions, excludedSettings }, 'created the copy of a topic');
     if (Number(configs['retention.bytes']) >= 0) {
       log.warn(
         { topic: name },
@@ -142,8 +146,12 @@ export class TopicSync {
       return true;
     } catch (error) {
       if (!(error instanceof InvalidConfigError)) throw error;
-      const message = "the target refuses a topic setting; add it to 'config.properties.exclude'";
-      this.#context.log.warn({ topic, setting, reason: error.message }, message);
+      this.#context.warnings?.reportGap({
+        id: 'setting',
+        message: 'the target refuses a topic setting, so the copy lacks it',
+        place: `${setting} of ${topic} (${error.message})`,
+        steps: [manual('if the copy does not need the setting, add it to config.properties.exclude')],
+      });
       return false;
     }
   }

@@ -1,0 +1,97 @@
+import type { Client } from '@naru/client';
+import { expect, it } from 'vitest';
+import { numbers } from '../tasks/fixture.ts';
+import { runMigration } from './generated-migration.ts';
+import { SimulatedMirror } from './simulated-mirror.ts';
+
+const place = { topic: 't', partition: 0 };
+const commit = (client: Client, offset: bigint) =>
+  client
+    .admin()
+    .alterGroupOffsets('g', [{ ...place, offset }])
+    .orThrow();
+
+/** The group `g` has read 900 of 1,000 records, and is synced. `state` waits for the connector. */
+function synced(body: (mirror: SimulatedMirror, state: () => Promise<unknown[]>) => Promise<void>): Promise<void> {
+  return SimulatedMirror.run(1, true, async (mirror) => {
+    await mirror.source.admin().createTopics([{ name: 't', partitions: 1 }]);
+    await mirror.source.producer().sendMany(numbers(1_000).map((value) => ({ ...place, value })));
+    await commit(mirror.source, 900n);
+    for (const name of ['records', 'groups'] as const) await mirror.start(name);
+    const state = async () => {
+      await mirror.sleep(8_000);
+      const [actual] = await mirror.target.admin().listGroupOffsets('g');
+      const [stored] = await mirror.checkpoints();
+      return [Number(actual?.offset), stored?.offset, ...(await mirror.warnings('groups')).map(({ id }) => id)];
+    };
+    expect(await state()).toEqual([900, 900]);
+    await body(mirror, state);
+  });
+}
+
+async function join({ target }: SimulatedMirror) {
+  const member = target.consumer({ groupId: 'g', enableAutoCommit: false });
+  member.subscribe(['t']);
+  await member.poll(30_000);
+  return member;
+}
+
+it('repeats a refused commit, also after a restart', () =>
+  synced(async (mirror, state) => {
+    const member = await join(mirror);
+    await commit(mirror.source, 200n);
+    expect(await state()).toEqual([900, 900, 'mirror:refused:0']);
+    expect(await mirror.check('g')).toEqual(['group g has members in the copy; stop them, and repeat the check']);
+    await mirror.stop('groups');
+    await member.close();
+    expect((await mirror.check('g')).join()).toContain('would skip records, beginning with the record at offset 200');
+    await mirror.start('groups');
+    expect(await state()).toEqual([200, 200]);
+    expect(await mirror.check('g')).toEqual([]);
+  }));
+
+it('needs an operator after a rehearsal, but not while a group runs that has moved', () =>
+  synced(async (mirror, state) => {
+    const member = await join(mirror);
+    await member.commitSync([{ ...place, offset: 990n }]);
+    expect(await state()).toEqual([990, 900, 'mirror:moved:0']);
+    expect((await mirror.warnings('groups'))[0]?.steps).toEqual([]);
+    await member.close();
+    await commit(mirror.source, 950n);
+    expect(await state()).toEqual([990, 950, 'mirror:ahead:0']);
+    await mirror.target.admin().deleteGroupOffsets('g', [place]).orThrow();
+    expect(await state()).toEqual([950, 950]);
+  }));
+
+it('warns if the copy has deleted what a group has not read', () =>
+  synced(async (mirror, state) => {
+    await mirror.target.admin().deleteRecords([{ ...place, beforeOffset: 910n }]);
+    expect(await state()).toEqual([910, 910, 'mirror:expired:0']);
+    expect((await mirror.check('g')).join()).toContain('would skip records, beginning with the record at offset 900');
+    await commit(mirror.source, 910n);
+    expect(await state()).toEqual([910, 910]);
+  }));
+
+it('continues beside a group for which it has no permission', () =>
+  synced(async (mirror, state) => {
+    const acl = {
+      pattern: { type: 'group', name: 'a' },
+      entry: { principal: 'User:other', operation: 'all' },
+    } as const;
+    await mirror.target.admin().createAcls([acl]).orThrow();
+    await mirror.source.admin().alterGroupOffsets('a', [{ ...place, offset: 1n }]);
+    await commit(mirror.source, 950n);
+    expect(await state()).toEqual([950, 950, 'mirror:group:0']);
+  }));
+
+const [first = 1, count = 6] = process.env.NARU_MIGRATIONS?.split('+').map(Number) ?? [];
+
+it('lets no group skip a record in generated migrations', { timeout: count * 60_000 }, async () => {
+  const coverage = { passed: 0, failedWithSkip: 0, warnedOfSkip: 0 };
+  for (let seed = first; seed < first + count; seed++) {
+    await runMigration(seed, coverage).catch((cause) => {
+      throw new Error(`repeat this migration with NARU_MIGRATIONS=${seed}+1`, { cause });
+    });
+  }
+  if (count > 1) expect(Object.values(coverage)).not.toContain(0);
+});
