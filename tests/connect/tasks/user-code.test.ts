@@ -65,6 +65,34 @@ it.each([
   expect(test.logs() + JSON.stringify(task.statuses)).not.toContain('sesame');
 });
 
+it('gives the sink in a thread its original records after a careless converter and a failed call', async () => {
+  const test = await fixture.worker();
+  writeFiles(test.directory, {
+    'careless.mjs': `import { appendFileSync } from 'node:fs';
+      import { converter, RetriableError, sink } from 'naru/connect';
+      const reused = Buffer.alloc(1);
+      const toConnect = (_, bytes) => ({ value: reused.fill(bytes) });
+      export const Reusing = converter({ config: {}, create: () => ({ toConnect }) });
+      let calls = 0;
+      export const Sink = sink({ config: { file: { type: 'string' } }, start: ({ config }) => ({
+        put(records) {
+          if (calls++ > 0) return appendFileSync(config.file, records.map(({ value }) => value).join(''));
+          records.shift().value.fill('#');
+          throw new RetriableError('busy');
+        },
+      }) });`,
+  });
+  const config = {
+    ...(await fixture.sinkOf('careless', [...'abc'])),
+    'connector.class': './careless.mjs#Sink',
+    'value.converter': './careless.mjs#Reusing',
+    file: join(test.directory, 'out.txt'),
+  };
+  await test.start(config);
+  await eventually(async () => expect(await offsetsOf(test, config)).toEqual([3]));
+  expect(readFileSync(config.file, 'utf8')).toBe('abc');
+});
+
 it('skips no record because of a converter that is unavailable', async () => {
   const test = await fixture.worker(undefined, { isolation: 'none' });
   writeFiles(test.directory, {

@@ -150,11 +150,9 @@ class SinkRun {
       },
     };
     this.#task = await this.#scope.plan.connector.start(context);
-    if (this.#task[keyed]) {
-      this.#keyed = delivery;
-      // These sinks write in bulk, and reject repeated records.
-      this.#pace.size = Number.POSITIVE_INFINITY;
-    }
+    if (this.#task[keyed]) this.#keyed = delivery;
+    // These sinks write in bulk. A small first call would only leave its records in their buffer.
+    if (this.#keyed || this.#task.flush) this.#pace.size = Number.POSITIVE_INFINITY;
     await this.#keyed?.start(this.#task);
   }
 
