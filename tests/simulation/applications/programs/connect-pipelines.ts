@@ -79,16 +79,17 @@ export class Pipelines {
   #bytesConverter(life: Life, part: string): Converter {
     const { program } = this.#tasks;
     const isAsynchronous = program.chance(0.2);
-    const convert = <T>(bytes: Buffer | null, wrap: (bytes: Buffer | null) => T): T | Promise<T> => {
-      // The key is the first part of a record.
-      if (part === 'key') program.check(!life.isStopped || this.completesPolls, 'no record starts after the stop');
+    const convert = <T>(isFirst: boolean, bytes: Buffer | null, wrap: (bytes: Buffer | null) => T): T | Promise<T> => {
+      if (isFirst && part === 'key')
+        program.check(!life.isStopped || this.completesPolls, 'no record starts after the stop');
       const result = wrap(bytes && this.#inScratch(bytes));
       if (program.reusesArguments) bytes?.fill(35);
       return isAsynchronous ? Promise.resolve(result) : result;
     };
     return {
-      fromConnect: (_, { value }) => convert(value as Buffer | null, (bytes) => bytes),
-      toConnect: (_, bytes) => convert(bytes, (value) => ({ value })),
+      // A source's record starts with its transforms.
+      fromConnect: (_, { value }) => convert(this.steps === 0, value as Buffer | null, (bytes) => bytes),
+      toConnect: (_, bytes) => convert(true, bytes, (value) => ({ value })),
     };
   }
 
