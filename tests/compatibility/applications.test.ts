@@ -37,14 +37,14 @@ const faultsOf080: readonly Fault[] = [
     308,
     /VIOLATED: only a failed record becomes a dead letter.*the pool is closed/,
   ],
-  ['a loop over batches does not commit its start position', 16, /VIOLATED: the start position is committed/],
-  ['run starts records while the client closes a worker', 269, /VIOLATED: no record starts after the call of close/],
+  ['a loop over batches does not commit its start position', 30, /VIOLATED: the start position is committed/],
+  ['run starts records while the client closes a worker', 44, /VIOLATED: no record starts after the call of close/],
   [
     'run writes dead letters while the client closes a worker',
-    209,
+    694,
     /VIOLATED: only a failed record becomes a dead letter/,
   ],
-  ["a pipe into a producer's stream holds the event loop", 120, /VIOLATED: quick functions share the event loop/],
+  ["a pipe into a producer's stream holds the event loop", 65, /VIOLATED: quick functions share the event loop/],
   [
     'what a send callback throws after an error is only logged',
     150,

@@ -248,6 +248,15 @@ test('a dead letter needs no acknowledgement, and a retry can acknowledge a froz
     expect([scene.committed, scene.cluster.log('out', 0).records.length]).toEqual([20, 1]);
   }));
 
+test('close waits for the acknowledgements that follow the handlers of run', () =>
+  play(async (scene) => {
+    const consumer = explicit(scene);
+    const run = consumer.run({}, (record) => void scene.sleep(3_000).then(() => consumer.acknowledge(record)));
+    await scene.sleep(2_000);
+    await Promise.all([consumer.close(), run]);
+    expect([scene.committed, scene.warnings]).toEqual([20, []]);
+  }));
+
 test('misuse is refused, and acknowledges nothing', () =>
   play(async (scene) => {
     const consumer = explicit(scene, { enableAutoCommit: false });

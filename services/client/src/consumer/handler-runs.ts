@@ -47,11 +47,15 @@ export class HandlerRuns<K, V> {
       'exactlyOnce' in options && options.exactlyOnce !== undefined
         ? new ExactlyOnceRun<K, V>(this.#parts, options, handler, this)
         : undefined;
-    this.#parts.held.beginRead(new Loop('run'));
+    const loop = new Loop('run');
+    this.#parts.held.beginRead(loop);
     this.isActive = true;
     this.isTransactional = inTransactions !== undefined;
     try {
       await (inTransactions?.run() ?? this.#run(options, handler as RecordHandler<K, V>));
+    } catch (error) {
+      this.#parts.held.leave(loop);
+      throw error;
     } finally {
       this.isActive = false;
       this.isTransactional = false;

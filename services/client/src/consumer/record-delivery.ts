@@ -91,7 +91,7 @@ export class RecordDelivery<K, V> {
   loopCommitted(): Promise<unknown> | undefined {
     const { config, group, held, acknowledgements } = this.#parts;
     const committed = group()?.isSubscribed && !config['enable.auto.commit'] ? this.progress.finished() : undefined;
-    const isFeeding = held.loop !== undefined && held.loop.kind !== 'run' && !held.loop.isLeft;
+    const isFeeding = held.loop !== undefined && !held.loop.isLeft;
     return acknowledgements && isFeeding ? Promise.all([committed, acknowledgements.none()]) : committed;
   }
 

@@ -7,6 +7,8 @@ type AcknowledgedConsumer = Pick<Consumer, 'acknowledge' | 'awaitsAcknowledgemen
 /** Acknowledges records at once, later, twice or never. A record is done only if the consumer has accepted that. */
 export class Acknowledger {
   readonly forgotten = new Set<Input>();
+  /** After a failure, `close` does not wait for acknowledgements, so such a one may follow its commit. */
+  wasDuringClose = false;
   readonly #program: Program;
   readonly #consumer: AcknowledgedConsumer;
   readonly #lateShare: number;
@@ -29,6 +31,7 @@ export class Acknowledger {
       const counts = this.#consumer.acknowledge(program.chance(0.5) ? record : [record]);
       program.check(counts === isAwaited, 'an awaited acknowledgement counts', input.id);
       input.isDone ||= counts;
+      this.wasDuringClose ||= counts && program.isClosing;
       if (program.chance(0.1))
         program.check(!this.#consumer.acknowledge(record), 'a second acknowledgement has no effect');
     };

@@ -76,7 +76,8 @@ export async function consumerProgram(program: Program, ways: readonly Way[] | '
   inputs.checkCommit(offsets);
   if (isExact) await inputs.checkExactlyOnce(offsets);
   const isCalm = !(hasVisitor || program.hasActed || program.isDisturbed || program.isHurried);
-  if (isCalm && enableAutoCommit && `${ways}` === 'run') inputs.checkAllCommitted(offsets);
+  if (isCalm && !acknowledger?.wasDuringClose && enableAutoCommit && `${ways}` === 'run')
+    inputs.checkAllCommitted(offsets);
 }
 
 /** Gives the consumer its partitions, and plans calls at any moment. Returns whether another member joins. */
