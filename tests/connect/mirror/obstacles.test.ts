@@ -147,6 +147,23 @@ describe.each([false, true])('with exactly-once delivery: %s', (isExactlyOnce) =
     }),
   );
 
+  it('starts beside a partition without a leader', () =>
+    run(async (mirror) => {
+      const admin = mirror.source.admin();
+      const node = await mirror.addSourceBroker(2);
+      await mirror.sleep(1_000);
+      await admin.createTopics([{ name: 'offline', assignments: [[2]] }]).orThrow();
+      await write(mirror, 'offline', 'a');
+      node.crash();
+      await mirror.sleep(30_000);
+      await mirror.start('records');
+      expect(await state(mirror)).toEqual(['a', 'a', expect.stringMatching(/no leader.*: offline-0$/)]);
+      node.restart();
+      await mirror.addSourceBroker(2, node);
+      expect(await state(mirror)).toEqual(['a', 'a']);
+      expect(await readValues(mirror.target, 'offline')).toEqual(['a']);
+    }));
+
   it('reports what the source has deleted, but not its transaction markers', () =>
     run(async (mirror) => {
       const admin = mirror.source.admin();

@@ -68,6 +68,13 @@ export class SimulatedMirror {
     return sleep(this.#cluster.client.runtime.timers, delayMs);
   }
 
+  async addSourceBroker(id: number, node = this.#cluster.sim.addNode(`old${id}`)): Promise<SimulatedNode> {
+    const own = { 'broker.id': id, 'log.dirs': '/data', listeners: `PLAINTEXT://${node.name}:9092` };
+    const config = parseBrokerConfig({ ...own, ...brokerConfig, 'coordinator.connect': ['oc:2181'] });
+    await createBroker(node.runtime, config, { logger: silentLogger });
+    return node;
+  }
+
   /** Appends a batch that no producer of the SDK would make to the first partition of a source topic. */
   async append(topic: string, records: Uint8Array): Promise<void> {
     const channel = await this.#cluster.rpc.connect({ host: 'old', port: 9092 });
@@ -135,12 +142,10 @@ export class SimulatedMirror {
   async #startSource(): Promise<void> {
     const { sim } = this.#cluster;
     const coordinator = { 'node.id': 1, 'data.dir': '/c', 'listen.host': 'oc', members: ['1@oc:2888:2181'] };
-    const broker = { 'broker.id': 1, 'log.dirs': '/data', listeners: 'PLAINTEXT://old:9092', ...brokerConfig };
     const ports = { 'client.port': 2181, 'peer.port': 2888 };
     const options = { logger: silentLogger };
     await createCoordinator(sim.addNode('oc').runtime, parseCoordinatorConfig({ ...coordinator, ...ports }), options);
-    const config = parseBrokerConfig({ ...broker, 'coordinator.connect': ['oc:2181'] });
-    await createBroker(sim.addNode('old').runtime, config, options);
+    await this.addSourceBroker(1, sim.addNode('old'));
   }
 }
 

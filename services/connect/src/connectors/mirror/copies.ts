@@ -120,9 +120,10 @@ export class Copies {
   async #prepare(topics: readonly TopicDescription[]): Promise<Copy[]> {
     const pairs = [...(await this.#topics.create(topics))];
     await this.#checkWritable(pairs.map(({ target }) => target));
-    const copies = pairs.flatMap((pair) =>
+    const all = pairs.flatMap((pair) =>
       this.#ownPartitions(pair.source, pair.partitions).map((partition) => this.#copyOf(pair, partition)),
     );
+    const copies = this.#withLeader(all, topics);
     const added = copies.filter(({ isRead }) => !isRead);
     await this.#topics.copySettings([...new Set(added.map(({ from }) => from.topic))], 'limits');
     // A client may have caused the brokers to create the copy with their default retention.
@@ -131,6 +132,18 @@ export class Copies {
     await this.updateLimits(names, firsts);
     await this.#locate(added);
     return copies;
+  }
+
+  /** The search for the offsets of a partition without a leader would keep all others waiting. */
+  #withLeader(copies: readonly Copy[], topics: readonly TopicDescription[]): Copy[] {
+    const partitionsOf = new Map(topics.map(({ name, partitions }) => [name, partitions]));
+    return copies.filter((copy) => {
+      const { topic, partition } = copy.from;
+      if (copy.isRead || partitionsOf.get(topic)?.[partition]?.leader !== undefined) return true;
+      const headline = 'partitions have no leader in the source, so they cannot be copied yet';
+      copy.problem ??= { kind: 'offline', headline, place: `${topic}-${partition}`, steps: [] };
+      return false;
+    });
   }
 
   /** A missing permission would fail the producer, and with it the whole task. */

@@ -119,7 +119,8 @@ class MirrorTask {
     const seconds = config['refresh.topics.enabled'] ? config['refresh.topics.interval.seconds'] : Infinity;
     this.#refreshAtMs = clock.monotonicMs() + seconds * 1_000;
     this.#retryMs = this.#obstacles().length > 0 ? Math.min(2 * this.#retryMs, retryMsMax) : firstRetryMs;
-    if (this.#copies.failures.length > 0) this.#retrySoon();
+    const waits = [...this.#copies.all.values()].some(({ problem, isRead }) => problem !== undefined && !isRead);
+    if (waits || this.#copies.failures.length > 0) this.#retrySoon();
   }
 
   #retrySoon(): void {
