@@ -1,7 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { appendFile, writeFile } from 'node:fs/promises';
+import { appendFile, rename, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it } from 'vitest';
 import { createTopic } from '../../harness/topics.ts';
 import { checkSink, checkSource, contractTimeoutMs, type Item } from '../harness/contract.ts';
@@ -29,6 +30,26 @@ describe('the contract', { timeout: contractTimeoutMs }, () => {
 
   it('holds for FileStreamSource without duplicates in transactions', () =>
     checkSource(fixture.cluster, { ...fileSource('once'), worker: exactlyOnce, duplicates: 'none' }));
+
+  it('holds for FileStreamSource without duplicates while its file is rotated and compressed', () => {
+    const source = fileSource('rotated');
+    const { file } = source.config;
+    const nameOf = (rotation: number): string => `${file}-${2_000_000_000 + rotation}`;
+    let rotations = 0;
+    const write = async (batch: readonly Item[]): Promise<void> => {
+      await source.write(batch.slice(0, batch.length >> 1));
+      // Files that are rotated before the first offset is stored count as old.
+      if ((await fixture.values('rotated').catch(() => [])).length > 0) {
+        await rename(file, nameOf(++rotations));
+        if (rotations > 1) {
+          await writeFile(`${nameOf(rotations - 1)}.gz`, gzipSync(readFileSync(nameOf(rotations - 1))));
+          rmSync(nameOf(rotations - 1));
+        }
+      }
+      await source.write(batch.slice(batch.length >> 1));
+    };
+    return checkSource(fixture.cluster, { ...source, write, worker: exactlyOnce, duplicates: 'none' });
+  });
 
   it('holds for DirectorySource without duplicates in transactions', () => {
     const cast = { transforms: 'a', 'transforms.a.type': 'Cast$Value', 'transforms.a.spec': 'id:int32' };

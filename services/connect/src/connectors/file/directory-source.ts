@@ -1,5 +1,7 @@
+import { isUtf8 } from 'node:buffer';
+import type { Stats } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { type SourceConnector, type SourceContext, type SourceItem, source } from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
@@ -8,8 +10,9 @@ import { javaPattern } from '../../data/java-regex.ts';
 import { parseJson } from '../../data/json.ts';
 import { problemOf } from '../../data/values.ts';
 import { CsvParser, csvSettings } from './csv.ts';
+import { fileGaps } from './file-gaps.ts';
 import { type Line, textSettings } from './lines.ts';
-import { TextFile, unlessMissing, versionOf } from './text-file.ts';
+import { isForbidden, TextFile, unlessMissing, versionOf } from './text-file.ts';
 
 const settings = {
   'input.path': { type: 'string', required: true, doc: 'The directory to read. Its subdirectories are not read.' },
@@ -46,10 +49,15 @@ const preambleLinesMax = 100;
 /** What the task knows about a file of the directory. */
 interface Progress {
   readonly partition: { readonly filename: string };
+  /** Differs from `filename` if the name is not UTF-8. */
+  readonly path: string | Buffer;
   offset: SourceFields | undefined;
   /** Identifies the content that was last read, and when it was first seen. */
   seen?: { readonly version: string; readonly atMs: number; isComplete: boolean };
   readAtMs?: number;
+  /** Set while the file is known to have bytes that have not been read. */
+  hasRest?: boolean;
+  isForbidden?: boolean;
 }
 
 /** Writes the rows of the CSV and JSON lines files in a directory to a topic. It never changes the files. */
@@ -57,22 +65,33 @@ export const DirectorySource: SourceConnector = source({
   config: settings,
   supportsExactlyOnce: () => true,
   async *read(context) {
-    const { config, offsets, clock, log } = context;
+    const { config, offsets, clock, log, warnings } = context;
     const pattern = javaPattern(config['input.file.pattern']).whole;
     const files = new Map<string, Progress>();
+    // The first listing reports the files that are still forbidden.
+    warnings?.clearGap(fileGaps.forbidden.id);
     for (let listed = new Set<string>(); ; await clock.sleep(config['poll.interval.ms'])) {
-      const names = (await readdir(config['input.path'])).sort();
+      const { names, paths } = await list(config['input.path']);
       for (const name of names) {
-        if (pattern.test(name)) {
+        let progress = files.get(name);
+        if (progress === undefined) {
+          if (listed.has(name)) continue;
+          if (!pattern.test(name)) {
+            log.info({ file: name }, 'the file does not match input.file.pattern');
+            continue;
+          }
           const partition = { filename: join(config['input.path'], name) };
-          const progress = files.get(name) ?? { partition, offset: offsets.get(partition) };
+          progress = { partition, path: paths.get(name) ?? partition.filename, offset: offsets.get(partition) };
           files.set(name, progress);
-          yield* readChanges(progress, context);
-        } else if (!listed.has(name)) log.info({ file: name }, 'the file does not match input.file.pattern');
+        }
+        const stats = await changedStats(progress, context);
+        if (stats !== undefined) yield* readChanges(progress, stats, context);
       }
       listed = new Set(names);
-      for (const [name, { partition }] of files) {
+      for (const [name, { partition, offset, hasRest }] of files) {
         if (listed.has(name)) continue;
+        const place = `${partition.filename} from byte ${offset?.position ?? 0}`;
+        if (hasRest) warnings?.reportGap({ ...fileGaps.deleted, place });
         files.delete(name);
         yield { partition, offset: null };
       }
@@ -80,29 +99,59 @@ export const DirectorySource: SourceConnector = source({
   },
 });
 
-async function* readChanges(progress: Progress, context: Context): AsyncIterable<SourceItem[]> {
-  const { filename } = progress.partition;
-  const { clock } = context;
+/** In a name that is not UTF-8, each byte beyond ASCII becomes `%XX`, and `paths` has the real path. */
+async function list(directory: string): Promise<{ names: string[]; paths: Map<string, Buffer> }> {
+  const paths = new Map<string, Buffer>();
+  const names = await readdir(directory);
+  if (!names.some((name) => name.includes('\ufffd'))) return { names: names.sort(), paths };
+  const escaped = (await readdir(directory, 'buffer')).map((bytes) => {
+    if (isUtf8(bytes)) return bytes.toString();
+    const name = bytes.toString('latin1').replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`);
+    paths.set(name, Buffer.concat([Buffer.from(directory + sep), bytes]));
+    return name;
+  });
+  return { names: escaped.sort(), paths };
+}
+
+/** Returns the file's status if it is due to be read, and notes that version as seen. */
+async function changedStats(progress: Progress, { clock, config }: Context): Promise<Stats | undefined> {
   const pauseMs = Number(progress.offset?.position ?? 0) / comparedBytesPerMs;
-  if (progress.readAtMs !== undefined && clock.monotonicMs() < progress.readAtMs + pauseMs) return;
-  const stats = await stat(filename).catch(unlessMissing);
-  if (!stats?.isFile()) return;
+  if (progress.readAtMs !== undefined && clock.monotonicMs() < progress.readAtMs + pauseMs) return undefined;
+  const stats = await stat(progress.path).catch(unlessMissing);
+  if (!stats?.isFile()) return undefined;
   const version = versionOf(stats);
   const previous = progress.seen?.version === version ? progress.seen : undefined;
   const atMs = previous?.atMs ?? Math.min(clock.wallMs(), stats.ctimeMs);
-  const isComplete = clock.wallMs() - atMs >= context.config['file.complete.ms'];
-  if (previous !== undefined && (previous.isComplete || !isComplete)) return;
+  const isComplete = clock.wallMs() - atMs >= config['file.complete.ms'];
+  if (previous !== undefined && (previous.isComplete || !isComplete)) return undefined;
   progress.seen = { version, atMs, isComplete };
-  const file = await TextFile.open(filename, context.config);
+  return stats;
+}
+
+async function* readChanges(progress: Progress, stats: Stats, context: Context): AsyncIterable<SourceItem[]> {
+  const { clock, warnings } = context;
+  const seen = progress.seen as NonNullable<Progress['seen']>;
+  const place = progress.partition.filename;
+  progress.hasRest = stats.size !== (progress.offset?.position ?? 0);
+  const file = await TextFile.open(progress.path, context.config).catch((error) => {
+    if (!isForbidden(error)) throw error;
+    warnings?.reportGap({ ...fileGaps.forbidden, place });
+    // The worker's rights can change without a change of the file.
+    delete progress.seen;
+    progress.isForbidden = true;
+  });
   if (file === undefined) return;
+  if (progress.isForbidden) warnings?.clearGap(fileGaps.forbidden.id, place);
+  progress.isForbidden &&= false;
   try {
     const rows = new RowReader(file, progress, context);
     await rows.resume();
     for (let lines = await file.read(); lines?.length && !rows.isAbandoned; lines = await file.read()) {
       yield* rows.polls(lines);
     }
-    if (isComplete && (await file.stat()).ctimeMs === stats.ctimeMs) yield* rows.finish();
-    progress.seen.isComplete ||= rows.isAbandoned;
+    if (seen.isComplete && (await file.stat()).ctimeMs === stats.ctimeMs) yield* rows.finish();
+    seen.isComplete ||= rows.isAbandoned;
+    progress.hasRest = file.hasPartialLine && !rows.isAbandoned;
     progress.readAtMs = clock.monotonicMs();
   } finally {
     await file.close();
@@ -210,6 +259,8 @@ class RowReader {
     this.#csv?.reset();
     this.isAbandoned ||= this.#lacksHeader;
     const effect = this.isAbandoned ? '; no row of the file can be read' : '';
-    this.#context.errors.report(new DataError(`${this.#progress.partition.filename}, ${lines}: ${problem}${effect}`));
+    const place = `${this.#progress.partition.filename}, ${lines}`;
+    this.#context.errors.report(new DataError(`${place}: ${problem}${effect}`));
+    this.#context.warnings?.reportGap({ ...fileGaps.skipped, place: `${place}${effect}` });
   }
 }

@@ -2,6 +2,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import process from 'node:process';
 import type { Writable } from 'node:stream';
 import { type SinkConnector, sink } from '../../api/connector.ts';
+import { RetriableError } from '../../api/errors.ts';
 import { javaText } from '../../data/java-text.ts';
 import { jsonText } from '../../data/json.ts';
 
@@ -20,10 +21,7 @@ export const FileStreamSink: SinkConnector = sink({
   },
   async start({ config, task }) {
     const textOf = config.format === 'json' ? jsonText : javaText;
-    const file = config.file ? await open(config.file, 'a+') : undefined;
-    const regular = (await file?.stat())?.isFile() ? file : undefined;
-    // The callbacks of the writes receive the errors.
-    const output: Writable = file?.createWriteStream().on('error', () => {}) ?? process.stdout;
+    let { output, regular } = await openOutput(config.file);
     let lastWrite: Promise<unknown> | undefined;
     const drain = async (): Promise<void> => {
       const error = output.errored ?? (await lastWrite);
@@ -41,11 +39,25 @@ export const FileStreamSink: SinkConnector = sink({
       async flush() {
         await drain();
         await regular?.datasync();
+        if (lastWrite === undefined || (await regular?.stat())?.nlink !== 0) return;
+        const deleted = output;
+        ({ output, regular } = await openOutput(config.file));
+        deleted.destroy();
+        lastWrite = undefined;
+        throw new RetriableError(`${config.file} was deleted, so the records since the last commit are written again`);
       },
-      stop: () => file && void output.destroy(),
+      stop: () => (config.file ? void output.destroy() : undefined),
     };
   },
 });
+
+async function openOutput(path: string | undefined): Promise<{ output: Writable; regular: FileHandle | undefined }> {
+  if (!path) return { output: process.stdout, regular: undefined };
+  const file = await open(path, 'a+');
+  const regular = (await file.stat()).isFile() ? file : undefined;
+  // The callbacks of the writes receive the errors.
+  return { output: file.createWriteStream().on('error', () => {}), regular };
+}
 
 /** A crash or a full disk can leave a part of a line, which must not become the beginning of the next record. */
 async function endLastLine(file: FileHandle): Promise<void> {

@@ -1,104 +1,233 @@
-import { readdir, stat } from 'node:fs/promises';
-import { join, parse, resolve } from 'node:path';
-import type { TaskContext } from '../../api/connector.ts';
+import type { Stats } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import type { SourceContext } from '../../api/connector.ts';
+import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import type { SourceFields } from '../../api/record.ts';
+import { fileGaps } from './file-gaps.ts';
+import { GzipFile } from './gzip-file.ts';
+import { decodeLedger, type Entry, encodeLedger, rotatedMax } from './ledger.ts';
 import type { Line, TextConfig } from './lines.ts';
-import { TextFile, unlessMissing } from './text-file.ts';
+import { LogFiles, placeOf } from './log-files.ts';
+import { birthOf } from './rotated-files.ts';
+import { checkOffset, headBytes, type LineFile, unlessMissing, versionOf } from './text-file.ts';
+
+export const rotationSettings = {
+  'rotate.wait.ms': {
+    type: 'long',
+    default: 300_000,
+    min: 0,
+    doc: 'A rotated file is followed until it has not changed for this time.',
+  },
+  'rotate.directory': {
+    type: 'string',
+    doc: "A further directory with rotated files, such as logrotate's `olddir`. It may be relative to the file's.",
+  },
+  'file.complete.ms': {
+    type: 'long',
+    default: 5_000,
+    min: 0,
+    doc: 'A last line without a line break is read when its file is rotated and has not changed for this time.',
+  },
+} as const satisfies PluginSettings;
 
 const pollMs = 200;
+/** A task that is behind looks for a rotation at this interval. */
+const turnMs = 1_000;
+/** After this time without a look at the path, files may have come and gone. */
+const awayMs = 3_000;
+/** While the log grows, the directory is listed at this interval even if nothing points to a rotation. */
+const listMs = 60_000;
 
-type Context = Pick<TaskContext<TextConfig>, 'config' | 'log' | 'clock'>;
+type Context = Pick<
+  SourceContext<TextConfig & PluginConfig<typeof rotationSettings>>,
+  'config' | 'log' | 'clock' | 'warnings' | 'requestCommit'
+>;
 
-/** Lines with the file that they come from. Standard input has no file. */
-export interface Chunk {
-  readonly lines: readonly Line[];
-  readonly file?: TextFile;
-}
+/** Lines of one file, or an offset that has changed without a line. */
+export type Chunk =
+  | { readonly lines: readonly Line[]; readonly name: string; offsetAt?(line: Line): SourceFields }
+  | { readonly offset: SourceFields };
 
 /** Yields the lines of a path after an offset, while its file grows, is rotated, replaced or truncated. */
 export async function* follow(path: string, from: SourceFields | undefined, context: Context): AsyncIterable<Chunk> {
-  const { config, clock } = context;
-  let successor: TextFile | undefined;
-  for (let offset = from; ; ) {
-    const file: TextFile = successor ?? (await openAt(path, offset, context));
-    successor = undefined;
-    try {
-      let isReplaced = false;
-      for (let lines = await file.read(); lines !== undefined; lines = await file.read()) {
-        const last = lines.at(-1);
-        if (last !== undefined) {
-          offset = file.offsetAt(last);
-          yield { lines, file };
-        } else if (isReplaced) {
-          // An editor saves a file by replacing it with one that has the same beginning.
-          if ((await file.stat()).nlink === 0 && (await continues(path, offset, config))) break;
-          yield { lines: file.end(), file };
-          offset = undefined;
-          successor = await openRotatedAfter(file, path, config);
-          break;
-        } else {
-          // The writer may append to a rotated file until it has begun the new one, so one more read follows.
-          const [own, named] = [await file.stat(), await stat(path).catch(unlessMissing)];
-          isReplaced = named !== undefined && named.size > 0 && (named.ino !== own.ino || named.dev !== own.dev);
-          if (!isReplaced) await clock.sleep(pollMs);
-        }
+  const ledger = decodeLedger(from, resolve(path));
+  const files = new LogFiles(path, ledger ?? checkOffset(from), {
+    ...context,
+    config: { ...context.config, skipsHoles: true },
+  });
+  try {
+    yield* new Follower(resolve(path), files, context, from).run(ledger === undefined);
+  } finally {
+    await files.close();
+  }
+}
+
+class Follower {
+  readonly #path: string;
+  readonly #files: LogFiles;
+  readonly #context: Context;
+  /** The last offset that was yielded, and whether the ledger may differ from it. */
+  #yielded: SourceFields | undefined;
+  #mayDiffer = true;
+  #needsUpdate = true;
+  /** What the path led to at the last look, and at the last update. */
+  #seen: Stats | undefined;
+  #updated: { readonly stats: Stats | undefined; readonly atMs: number } | undefined;
+  #lookedMs = -Infinity;
+  /** The last time at which the path led to the open log. */
+  #foundMs = -Infinity;
+
+  constructor(path: string, files: LogFiles, context: Context, from: SourceFields | undefined) {
+    this.#path = path;
+    this.#files = files;
+    this.#context = context;
+    this.#yielded = from;
+  }
+
+  async *run(isFirstStart: boolean): AsyncIterable<Chunk> {
+    const { clock, log } = this.#context;
+    await this.#look();
+    if (this.#seen === undefined) log.warn({ file: this.#path }, 'the file does not exist; waiting for it');
+    if (isFirstStart) {
+      // Without a stored offset, the files of a rotation during the next stop would pass for old ones.
+      yield* this.#changedOffset();
+      this.#context.requestCommit();
+    }
+    for (; ; await this.#look()) {
+      const isAtEnd = yield* this.#readAll();
+      if (!isAtEnd || this.#needsUpdate) continue;
+      if (this.#mayDiffer) yield* this.#changedOffset();
+      await clock.sleep(pollMs);
+    }
+  }
+
+  /** Updates the ledger if the path shows signs of a rotation. An idle log costs no listing. */
+  async #look(): Promise<void> {
+    const { clock } = this.#context;
+    const wasAway = clock.monotonicMs() - this.#lookedMs > awayMs;
+    for (let attempt = 0; ; attempt++) {
+      const stats = await stat(this.#path).catch(unlessMissing);
+      this.#seen = stats;
+      this.#lookedMs = clock.monotonicMs();
+      if (!this.#needsUpdate && !this.#mayBeRotated(stats, wasAway)) return;
+      this.#needsUpdate = !(await this.#files.update(wasAway));
+      this.#updated = { stats, atMs: clock.monotonicMs() };
+      if (stats?.ino === this.#files.ledger.log.ino) this.#foundMs = clock.monotonicMs();
+      this.#mayDiffer = true;
+      if (!this.#needsUpdate) return;
+      if (attempt > 2) await clock.sleep(pollMs);
+    }
+  }
+
+  #mayBeRotated(stats: Stats | undefined, wasAway: boolean): boolean {
+    const { stats: before, atMs = 0 } = this.#updated ?? {};
+    const { ino, offset } = this.#files.ledger.log;
+    const nowMs = this.#context.clock.monotonicMs();
+    if (stats?.ino === ino) this.#foundMs = nowMs;
+    // While an editor saves a file, that is missing or empty for a moment.
+    else if (!stats?.size && nowMs - this.#foundMs < turnMs) return false;
+    if (stats === undefined || before === undefined) return stats !== before || wasAway;
+    if (stats.ino !== ino || stats.dev !== before.dev) return true;
+    if (versionOf(stats) === versionOf(before)) return false;
+    // After `copytruncate`, a log that was empty or had only a header seems to have grown.
+    return (offset?.position ?? 0) <= headBytes || nowMs - atMs >= listMs;
+  }
+
+  /** Reads the open files, oldest first. Returns false if it has stopped before the end of one. */
+  async *#readAll(): AsyncGenerator<Chunk, boolean> {
+    const { ledger, hasBacklog } = this.#files;
+    for (const entry of ledger.rotated) {
+      if (entry.file === undefined) continue;
+      if (!(yield* this.#read(entry, entry.file))) return false;
+      const isLastLineAwaited = yield* this.#settle(entry, entry.file);
+      if (isLastLineAwaited) return true;
+    }
+    this.#needsUpdate ||= hasBacklog;
+    return hasBacklog || ledger.log.file === undefined || (yield* this.#read(ledger.log, ledger.log.file));
+  }
+
+  async *#read(entry: Entry, file: LineFile): AsyncGenerator<Chunk, boolean> {
+    for (;;) {
+      const lines = await file.read();
+      if (lines === undefined) {
+        entry.isOverwritten = true;
+        this.#needsUpdate = true;
+        return false;
       }
-    } finally {
-      await file.close();
+      if (lines.length === 0) return true;
+      if (entry.isCut && lines[0]?.text !== '')
+        this.#context.warnings?.reportGap({ ...fileGaps.splitLine, place: placeOf(entry) });
+      entry.isCut = false;
+      yield this.#chunkOf(entry, file, lines);
+      if (this.#context.clock.monotonicMs() - this.#lookedMs >= turnMs) return false;
+      // A busy writer of a rotated file must not keep the task from the newer ones.
+      if (entry !== this.#files.ledger.log && file.hasCaughtUp) return true;
     }
   }
-}
 
-/** Opens the file that the offset belongs to. If that file is gone, it opens the path at its beginning. */
-async function openAt(path: string, offset: SourceFields | undefined, context: Context): Promise<TextFile> {
-  const { config, log, clock } = context;
-  for (let attempt = 0; ; attempt++) {
-    const rotated = (await continues(path, offset, config)) ? undefined : await findRotated(path, offset, config);
-    const file = await TextFile.open(rotated ?? path, config);
-    if (file !== undefined) {
-      if (rotated !== undefined) log.info({ file: rotated }, 'reading the rest of the rotated file');
-      if (await file.seek(offset)) return file;
-      log.warn({ file: path }, 'the file was truncated or replaced, and is read from its beginning');
-      return file;
+  /** Ends a rotated file that is quiet. Returns whether newer files should wait for its last line. */
+  async *#settle(entry: Entry, file: LineFile): AsyncGenerator<Chunk, boolean> {
+    const { config, clock, warnings } = this.#context;
+    const { ledger, hasBacklog } = this.#files;
+    const stats = await file.stat();
+    const { size } = stats;
+    const nowMs = clock.monotonicMs();
+    const followed = ledger.rotated.filter((one) => one.file !== undefined);
+    // A writer may keep its file for as long as it has not begun a new one.
+    const isNewest = entry === followed.at(-1) && !hasBacklog && !this.#seen?.size;
+    entry.waiting ??= { sinceMs: nowMs, changedMs: nowMs, size };
+    if (entry.waiting.size !== size) Object.assign(entry.waiting, { changedMs: nowMs, size });
+    const isGzip = file instanceof GzipFile;
+    // A file that is younger than the log is a copy, which has no writer.
+    const isCopy = isGzip || (ledger.log.birthtimeMs > 0 && birthOf(stats) > ledger.log.birthtimeMs);
+    if (isNewest && !isCopy) {
+      entry.waiting = undefined;
+      return false;
     }
-    if (attempt === 0) log.warn({ file: resolve(path) }, 'the file does not exist; waiting for it');
-    await clock.sleep(pollMs);
+    const quietMs = nowMs - entry.waiting.changedMs;
+    const isCrowded = followed.length >= rotatedMax && entry === followed[0];
+    const isOver = isCopy || hasBacklog || isCrowded || quietMs >= config['rotate.wait.ms'];
+    if (!isOver && !file.hasPartialLine) return false;
+    if (!isOver && quietMs < config['file.complete.ms'])
+      return nowMs - entry.waiting.sinceMs < config['file.complete.ms'];
+    // The file is complete if a read follows the time at which it had its final size.
+    if (!(yield* this.#read(entry, file))) return true;
+    if ((await file.stat()).size !== size) return false;
+    const last = file.hasPartialLine ? file.end() : [];
+    if (last.length > 0) yield this.#chunkOf(entry, file, last);
+    entry.isCut ||= last.length > 0;
+    if (isGzip && file.damage)
+      warnings?.reportGap({ ...fileGaps.unreadable, place: `${placeOf(entry)}: ${file.damage}` });
+    if (!isOver) return false;
+    await this.#files.finish(entry, stats);
+    this.#mayDiffer = true;
+    return false;
   }
-}
 
-async function continues(path: string, offset: SourceFields | undefined, config: TextConfig): Promise<boolean> {
-  const file = await TextFile.open(path, config);
-  return file !== undefined && (await file.seek(offset).finally(() => file.close()));
-}
-
-async function findRotated(
-  path: string,
-  offset: SourceFields | undefined,
-  config: TextConfig,
-): Promise<string | undefined> {
-  if (offset?.__head === undefined) return undefined;
-  for (const rotated of await rotatedFiles(path))
-    if (await continues(rotated.path, offset, config)) return rotated.path;
-  return undefined;
-}
-
-/** The path may have been rotated again while the task was stopped or behind. */
-async function openRotatedAfter(file: TextFile, path: string, config: TextConfig): Promise<TextFile | undefined> {
-  const all = await rotatedFiles(path);
-  const { mtimeMs } = await file.stat();
-  // No digest confirms this choice, and `app-2.log` may belong to another writer.
-  const next = all.find((rotated) => rotated.mtimeMs > mtimeMs && rotated.path.startsWith(resolve(path)));
-  return next && TextFile.open(next.path, config);
-}
-
-/** Returns the files with names such as `app.log.1` and `app-2030-01-31.log`, oldest first. */
-async function rotatedFiles(path: string): Promise<{ path: string; mtimeMs: number }[]> {
-  const { dir, name: stem, ext } = parse(resolve(path));
-  const files = [];
-  for (const name of (await readdir(dir).catch(unlessMissing)) ?? []) {
-    if (!name.startsWith(stem) || !/^[._-]\d[\d._T-]*$/.test(name.slice(stem.length).replace(ext, ''))) continue;
-    const stats = await stat(join(dir, name)).catch(unlessMissing);
-    if (stats?.isFile()) files.push({ path: join(dir, name), mtimeMs: stats.mtimeMs });
+  #chunkOf(entry: Entry, file: LineFile, lines: readonly Line[]): Chunk {
+    entry.mtimeMs = file.modifiedMs ?? entry.mtimeMs;
+    const ledger = encodeLedger(this.#files.ledger, entry, this.#path);
+    const offsetAt = (line: Line): SourceFields => {
+      const { position, __head = '', __crc = 0 } = file.offsetAt(line);
+      return { position, __head, __crc, __files: ledger };
+    };
+    const last = lines.at(-1) as Line;
+    entry.offset = file.offsetAt(last);
+    this.#yielded = offsetAt(last);
+    this.#mayDiffer ||= entry !== this.#files.ledger.log;
+    return { lines, name: entry.path, offsetAt };
   }
-  return files.sort((a, b) => a.mtimeMs - b.mtimeMs);
+
+  /** The offset's own fields describe the newest file with a line, from which an earlier release can continue. */
+  *#changedOffset(): Iterable<Chunk> {
+    const { ledger } = this.#files;
+    const started = [...ledger.rotated, ledger.log].filter(({ file, offset }) => file && offset?.position);
+    const current = started.at(-1) ?? ledger.log;
+    const offset: SourceFields = { ...current.offset, __files: encodeLedger(ledger, current, this.#path) };
+    this.#mayDiffer = false;
+    if (offset.__files === this.#yielded?.__files && offset.position === this.#yielded?.position) return;
+    this.#yielded = offset;
+    yield { offset };
+  }
 }

@@ -22,6 +22,8 @@ export const textSettings = {
 } as const satisfies PluginSettings;
 
 export type TextConfig = PluginConfig<typeof textSettings>;
+/** A writer without `O_APPEND` keeps its position when its file is truncated, and so leaves a hole of zero bytes. */
+export type SplitConfig = TextConfig & { readonly skipsHoles?: boolean };
 type Encoding = TextConfig['encoding'];
 
 /** The bytes of a file before a position. */
@@ -47,11 +49,15 @@ const byteOrderMarks = [
   { encoding: 'UTF-16BE', mark: Buffer.of(0xfe, 0xff) },
 ] as const;
 
+/** Fewer zeros than this are part of a line, unless they begin the file. */
+const holeUnitsMin = 8;
+
 const noBytes: Buffer = Buffer.alloc(0);
 
 /** Splits the bytes of a file at LF, CRLF and CR. It holds at most `line.max.bytes` between calls. */
 export class LineSplitter {
   readonly #bytesMax: number;
+  readonly #skipsHoles: boolean;
   #encoding: Encoding;
   /** The bytes of the incomplete line, and their position in the file. */
   #rest = noBytes;
@@ -60,9 +66,10 @@ export class LineSplitter {
   #checksum: number;
 
   /** To start in the middle of a file, pass its first bytes as well, because they may name the encoding. */
-  constructor(config: TextConfig, position = 0, head = noBytes, checksum = 0) {
+  constructor(config: SplitConfig, position = 0, head = noBytes, checksum = 0) {
     this.#checksum = checksum;
     this.#bytesMax = config['line.max.bytes'];
+    this.#skipsHoles = config.skipsHoles === true;
     this.#encoding = markOf(head)?.encoding ?? config.encoding;
     this.#position = position;
   }
@@ -70,6 +77,10 @@ export class LineSplitter {
   /** The bytes that precede the incomplete line. */
   get prefix(): Prefix {
     return { end: this.#position, checksum: this.#checksum };
+  }
+
+  get hasPartialLine(): boolean {
+    return this.#rest.length > 0;
   }
 
   /** The size of a code unit. */
@@ -104,8 +115,9 @@ export class LineSplitter {
     let checksum = this.#checksum;
     let start = 0;
     const add = (stop: number, ending: string, end: number): void => {
-      const text = needsDecoding ? bytes.toString('utf8', start, stop) : units.slice(start, stop);
-      const isTooLong = this.#isTooLong || (stop - start) * width > this.#bytesMax;
+      const first = units.charCodeAt(start) === 0 ? this.#afterHole(units, start) : start;
+      const text = needsDecoding ? bytes.toString('utf8', first, stop) : units.slice(first, stop);
+      const isTooLong = this.#isTooLong || (stop - first) * width > this.#bytesMax;
       const isMalformed =
         !isTooLong && needsDecoding && text.includes('\ufffd') && !isUtf8(bytes.subarray(start, stop));
       checksum = lineChecksum(view, start * width, end * width, checksum);
@@ -128,13 +140,22 @@ export class LineSplitter {
       else if (cr < units.length - (isAtEnd ? 0 : 1)) add(cr, '\r', cr + 1);
       else break;
     }
-    if (isAtEnd && start < units.length) add(units.length, '', units.length);
-    if ((units.length - 1 - start) * width > this.#bytesMax) {
+    const textStart = this.#afterHole(units, start);
+    if (isAtEnd && textStart < units.length) add(units.length, '', units.length);
+    // The end of a hole is kept, so that it is recognized again when its line is complete.
+    else start = Math.max(start, textStart - holeUnitsMin);
+    if ((units.length - 1 - Math.max(start, textStart)) * width > this.#bytesMax) {
       this.#isTooLong = true;
       start = units.length - 1;
     }
     this.#drop(start * width);
     return lines;
+  }
+
+  #afterHole(units: string, start: number): number {
+    let end = start;
+    while (this.#skipsHoles && units.charCodeAt(end) === 0) end++;
+    return end - start >= holeUnitsMin || this.#position + start === 0 ? end : start;
   }
 
   #drop(count: number): void {

@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { SourceConnector } from '../../api/connector.ts';
 import type { SourceFields, SourceRecord } from '../../api/record.ts';
+import type { Gap } from '../../api/warnings.ts';
 import { taskClock } from '../../tasks/task-clock.ts';
 import { DirectorySource } from './directory-source.ts';
 import { FileStreamSource } from './file-source.ts';
@@ -14,12 +15,14 @@ let directory: string;
 let file: string;
 const stored = new Map<unknown, SourceFields | undefined>();
 const reported: string[] = [];
+const gaps: string[] = [];
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'naru-files-'));
   file = join(directory, 'app.log');
   stored.clear();
   reported.length = 0;
+  gaps.length = 0;
   return () => rmSync(directory, { recursive: true });
 });
 
@@ -31,6 +34,11 @@ function start(connector: SourceConnector, settings: object = {}): (count: numbe
     offsets: { get: ({ filename }: SourceFields) => stored.get(filename) },
     errors: { report: ({ message }: Error) => reported.push(message.replace(`${directory}/`, '')) },
     clock: taskClock(createNodeRuntime(), new AbortController().signal),
+    warnings: {
+      reportGap: ({ id, place }: Gap) => gaps.push(`${id} ${place.replace(`${directory}/`, '')}`),
+      clearGap() {},
+    },
+    requestCommit() {},
     log: { info() {}, warn() {} },
   };
   const polls = connector.read(context as never)[Symbol.asyncIterator]();
@@ -77,10 +85,11 @@ describe('FileStreamSource', () => {
       ['is extended by an editor', replace('one\ntwo\nthree\n'), ['three']],
     ])('follows a file that %s', async (_, change, expected) => {
       writeFileSync(file, 'one\ntwo\n');
-      const read = start(FileStreamSource);
+      const settings = { 'file.complete.ms': 0 };
+      const read = start(FileStreamSource, settings);
       expect(await read(2)).toEqual(['one', 'two']);
       change();
-      expect(await (state === 'running' ? read : start(FileStreamSource))(expected.length)).toEqual(expected);
+      expect(await (state === 'running' ? read : start(FileStreamSource, settings))(expected.length)).toEqual(expected);
     });
   });
 
@@ -115,6 +124,8 @@ describe('DirectorySource', () => {
       expect.stringMatching(/b.csv, line 1: .*'encoding'.*no row/),
       expect.stringContaining('c.jsonl, line 3: the text is not valid JSON'),
     ]);
+    expect(gaps).toHaveLength(4);
+    expect(gaps[2]).toBe('skipped-line b.csv, line 1; no row of the file can be read');
   });
 
   it.each([
@@ -128,6 +139,27 @@ describe('DirectorySource', () => {
     append('z.csv', '#,colour\n#1,red\n');
     expect(await start(DirectorySource)(1)).toEqual([{ '#': '#1', colour: 'red' }]);
     expect(reported).toEqual([expect.stringContaining(advice)]);
+  });
+
+  // The file systems of macOS refuse such names.
+  it.skipIf(process.platform !== 'linux')('reads files whose names are not UTF-8', async () => {
+    for (const name of ['M\xe4rz', 'M\xf6rz', 'Mai'])
+      writeFileSync(
+        Buffer.concat([Buffer.from(directory), Buffer.from(`/${name}.csv`, 'latin1')]),
+        `id\n${name}\n`.replace(/[^ -~\n]/, '?'),
+      );
+    expect(await start(DirectorySource)(3)).toEqual([{ id: 'M?rz' }, { id: 'M?rz' }, { id: 'Mai' }]);
+    expect([...stored.keys()]).toEqual(['M%e4rz.csv', 'M%f6rz.csv', 'Mai.csv'].map((name) => join(directory, name)));
+  });
+
+  it('reports a file that is deleted before its last line is complete', async () => {
+    append('a.csv', 'id\n1\n2');
+    append('b.csv', 'id\n3\n');
+    const read = start(DirectorySource, { 'file.complete.ms': 600_000 });
+    await read(2);
+    for (const name of ['a.csv', 'b.csv']) rmSync(join(directory, name));
+    while ([...stored.values()].some((offset) => offset !== undefined)) await read(0);
+    expect(gaps).toEqual(['deleted-file a.csv from byte 5']);
   });
 
   it('does not continue inside of a last line that has become longer', async () => {

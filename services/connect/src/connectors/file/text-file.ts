@@ -4,14 +4,53 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
 import { ConnectError } from '../../api/errors.ts';
 import type { SourceFields } from '../../api/record.ts';
-import { type Line, LineSplitter, type Prefix, type TextConfig } from './lines.ts';
+import { type Line, LineSplitter, type Prefix, type SplitConfig } from './lines.ts';
 
-const headBytes = 4_096;
+export const headBytes = 4_096;
 /** Large reads save system calls, and small chunks let the objects of their lines die young. */
 const readBytes = 960 * 1_024;
-const chunkBytes = 96 * 1_024;
+export const chunkBytes = 96 * 1_024;
 /** Limits how much of a growing file is read again for each time that its end is reached. */
 const recheckBytes = 2 * 1_024 * 1_024;
+
+/** A position in a file, with a digest of the first bytes and a checksum of all bytes before it. */
+export type FileOffset = { readonly position: number; readonly __head?: string; readonly __crc?: number };
+
+/** A plain or compressed file whose lines can be read from an offset. */
+export interface LineFile {
+  /** Whether bytes follow the last complete line. */
+  readonly hasPartialLine: boolean;
+  /** Whether all lines that the file had at the last read have been returned. */
+  readonly hasCaughtUp?: boolean;
+  /** The time of modification at the last read. */
+  readonly modifiedMs?: number | undefined;
+  /** Continues at the offset. Returns false if it is that of another file, or with `isWhole` if it splits a line. */
+  resume(offset: FileOffset, isWhole?: boolean): Promise<boolean>;
+  /** Returns the next complete lines, none at the end of the file, and undefined if it was truncated or overwritten. */
+  read(): Promise<Line[] | undefined>;
+  /** Returns the last line if it has no line break. */
+  end(): Line[];
+  offsetAt(prefix: Prefix): FileOffset;
+  stat(): Promise<Stats>;
+  close(): Promise<void>;
+}
+
+/** Returns the fields of a stored offset that describe a position. An operator may have written it. */
+export function checkOffset(offset: SourceFields | undefined): FileOffset {
+  const { position, __head, __crc } = offset ?? { position: 0 };
+  if (typeof position !== 'number' || !Number.isSafeInteger(position) || position < 0) {
+    throw new ConnectError(`the offset ${JSON.stringify(offset)} has no valid position: change or reset the offsets`);
+  }
+  return { position, ...(typeof __head === 'string' && { __head }), ...(typeof __crc === 'number' && { __crc }) };
+}
+
+export function digestOf(head: Buffer): string {
+  return createHash('sha256').update(head).digest('hex').slice(0, 16);
+}
+
+export function isForbidden(error: unknown): boolean {
+  return ['EACCES', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '');
+}
 
 /** For `catch`: returns undefined if the file does not exist. */
 export function unlessMissing(error: NodeJS.ErrnoException): undefined {
@@ -27,29 +66,33 @@ export function versionOf({ ino, size, ctimeMs }: Stats): string {
  * Reads the lines of a file that may grow. Its offsets have a checksum of all bytes before them, because a name
  * can refer to other content later. A digest of the first bytes tells most files apart without reading them.
  */
-export class TextFile {
+export class TextFile implements LineFile {
+  modifiedMs: number | undefined;
   readonly #handle: FileHandle;
-  readonly #config: TextConfig;
+  readonly #config: SplitConfig;
   #splitter: LineSplitter;
   /** The position of the next read, and the chunks before it that are not split yet. */
   #position = 0;
   #chunks: Buffer[] = [];
+  #size = 0;
   #head: Buffer = Buffer.alloc(0);
   /** The last bytes before `#position`. */
   #tail: Buffer = Buffer.alloc(0);
   /** The version of the file whose checksum was last compared, and the number of bytes that the next check may read. */
   #checked = '';
   #allowance = recheckBytes;
+  /** The number of consecutive reads that have found nothing new. */
+  #idleReads = 0;
   #digest = { bytes: -1, text: '' };
 
-  private constructor(handle: FileHandle, config: TextConfig) {
+  private constructor(handle: FileHandle, config: SplitConfig) {
     this.#handle = handle;
     this.#config = config;
     this.#splitter = new LineSplitter(config);
   }
 
   /** Returns undefined if the file does not exist. */
-  static async open(path: string, config: TextConfig): Promise<TextFile | undefined> {
+  static async open(path: string | Buffer, config: SplitConfig): Promise<TextFile | undefined> {
     // Opening a named pipe would otherwise block one of Node's few threads for file access.
     const handle = await open(path, constants.O_RDONLY | constants.O_NONBLOCK).catch(unlessMissing);
     if (handle === undefined) return undefined;
@@ -60,10 +103,12 @@ export class TextFile {
 
   /** Continues at the offset. Returns false, and continues at the beginning, if the offset is that of another file. */
   async seek(offset: SourceFields | undefined): Promise<boolean> {
-    const { position, __head: digest, __crc: stored } = offset ?? { position: 0 };
-    if (typeof position !== 'number' || !Number.isSafeInteger(position) || position < 0) {
-      throw new ConnectError(`the offset ${JSON.stringify(offset)} has no valid position: change or reset the offsets`);
-    }
+    const fits = await this.resume(checkOffset(offset), true);
+    if (!fits) await this.resume({ position: 0 });
+    return fits;
+  }
+
+  async resume({ position, __head: digest, __crc: stored }: FileOffset, isWhole = false): Promise<boolean> {
     const stats = await this.stat();
     this.#checked = versionOf(stats);
     this.#head = await this.#bytesAt(0, headBytes);
@@ -74,13 +119,10 @@ export class TextFile {
     this.#chunks = [];
     this.#splitter = new LineSplitter(this.#config, position, this.#head, checksum);
     this.#tail = await this.#bytesAt(Math.max(0, position - headBytes), Math.min(position, headBytes));
-    const fits =
-      mayFit && (stored ?? checksum) === checksum && (digest === undefined || (await this.#isBetweenLines()));
-    if (!fits) await this.seek(undefined);
-    return fits;
+    if (!mayFit || (stored ?? checksum) !== checksum) return false;
+    return !isWhole || digest === undefined || (await this.#isBetweenLines());
   }
 
-  /** Returns the next complete lines, none at the end of the file, and undefined if it was truncated or overwritten. */
   async read(): Promise<Line[] | undefined> {
     for (;;) {
       while (this.#chunks.length > 0) {
@@ -90,12 +132,20 @@ export class TextFile {
       const stats = await this.stat();
       const available = stats.size - this.#position;
       if (available < 0) return undefined;
+      // The times of a file are coarse, so its version is trusted only after the content has been compared twice.
+      this.#idleReads = available === 0 && versionOf(stats) === this.#checked ? this.#idleReads + 1 : 0;
+      if (this.#idleReads > 2) {
+        this.#allowance += recheckBytes;
+        return [];
+      }
       const bytes = await this.#bytesAt(this.#position, Math.min(available, readBytes));
       // The head is read last, so that bytes of the new content are never taken for the continuation of the old.
       const head = await this.#bytesAt(0, Math.min(headBytes, this.#position + bytes.length));
       const known = this.#head.subarray(0, this.#position);
       if (!known.equals(head.subarray(0, known.length)) || !(await this.#isUnchanged(stats))) return undefined;
       this.#head = head;
+      this.modifiedMs = stats.mtimeMs;
+      this.#size = stats.size;
       this.#position += bytes.length;
       if (bytes.length === 0) {
         this.#allowance += recheckBytes;
@@ -106,14 +156,56 @@ export class TextFile {
     }
   }
 
-  /** Returns the last line if it has no line break. */
+  get hasCaughtUp(): boolean {
+    return this.#chunks.length === 0 && this.#position >= this.#size;
+  }
+
+  get hasPartialLine(): boolean {
+    return this.#splitter.hasPartialLine;
+  }
+
   end(): Line[] {
     return this.#splitter.end();
   }
 
   /** An offset describes only the bytes before it, so an invalid line can be corrected in place. */
-  offsetAt({ end, checksum }: Prefix): SourceFields {
+  offsetAt({ end, checksum }: Prefix): FileOffset {
     return { position: end, __head: this.#digestAt(end), __crc: checksum };
+  }
+
+  /** An offset that checks only the first bytes, but no more than `size`. */
+  async offsetOfHead(size: number): Promise<FileOffset> {
+    const head = await this.#bytesAt(0, Math.min(size, headBytes));
+    return { position: head.length, __head: digestOf(head) };
+  }
+
+  async hasHeadOf({ position, __head: digest }: FileOffset): Promise<boolean> {
+    if (position > (await this.stat()).size) return false;
+    return digest === undefined || digest === (await this.offsetOfHead(position)).__head;
+  }
+
+  /** Whether the first and the last bytes that were read are still there. */
+  async isIntact(): Promise<boolean> {
+    const head = this.#head.subarray(0, this.#position);
+    return head.equals(await this.#bytesAt(0, head.length)) && (await this.#hasTail());
+  }
+
+  /** Whether another file has this one's first and last bytes at the same positions. */
+  async isBeginningOf(other: TextFile): Promise<boolean> {
+    const { size } = await this.stat();
+    const length = Math.min(size, headBytes);
+    for (const at of [0, size - length])
+      if (!(await this.#bytesAt(at, length)).equals(await other.#bytesAt(at, length))) return false;
+    return true;
+  }
+
+  /** Whether the trailer of a gzip file describes a beginning of this file. */
+  async hasTrailer({ end, checksum }: Prefix): Promise<boolean> {
+    const { size } = await this.stat();
+    if (end > size) return false;
+    const length = size - ((size - end) % 2 ** 32);
+    const read = this.#splitter.prefix;
+    return checksum === (length === read.end ? read.checksum : await this.#checksumAt(length));
   }
 
   stat(): Promise<Stats> {
@@ -126,10 +218,7 @@ export class TextFile {
 
   #digestAt(position: number): string {
     const bytes = Math.min(position, headBytes);
-    if (bytes !== this.#digest.bytes) {
-      const text = createHash('sha256').update(this.#head.subarray(0, bytes)).digest('hex').slice(0, 16);
-      this.#digest = { bytes, text };
-    }
+    if (bytes !== this.#digest.bytes) this.#digest = { bytes, text: digestOf(this.#head.subarray(0, bytes)) };
     return this.#digest.text;
   }
 
@@ -151,13 +240,17 @@ export class TextFile {
 
   /** Whether the open file still has the bytes that were read. A change far from its end may be noticed late. */
   async #isUnchanged(stats: Stats): Promise<boolean> {
-    const tail = this.#tail;
-    if (!tail.equals(await this.#bytesAt(this.#position - tail.length, tail.length))) return false;
+    if (!(await this.#hasTail())) return false;
     const { end, checksum } = this.#splitter.prefix;
     if (versionOf(stats) === this.#checked || end > this.#allowance) return true;
     this.#checked = versionOf(stats);
     this.#allowance = 0;
     return (await this.#checksumAt(end)) === checksum;
+  }
+
+  async #hasTail(): Promise<boolean> {
+    const tail = this.#tail;
+    return tail.equals(await this.#bytesAt(this.#position - tail.length, tail.length));
   }
 
   async #bytesAt(position: number, length: number): Promise<Buffer> {
