@@ -19,6 +19,7 @@ import { benchCapture } from './workloads/capture.ts';
 import { benchCaptureLocks } from './workloads/capture-locks.ts';
 import { benchCaptureMemory } from './workloads/capture-memory.ts';
 import { benchConnect } from './workloads/connect.ts';
+import { benchConnectFiles } from './workloads/connect-files.ts';
 import { benchConnectPlugins } from './workloads/connect-plugins.ts';
 import { benchConsole } from './workloads/console.ts';
 import { benchConsoleCost } from './workloads/console-cost.ts';
@@ -152,6 +153,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   streams: () => benchStreams({ baseline: values.baseline }),
   connect: () => benchConnect(scale),
   capture: () => benchCapture(scale),
+  'connect-files': () => benchConnectFiles(loadOptions),
   'connect-plugins': () => benchConnectPlugins(loadOptions),
   'sql-sink': () => benchSqlSink(loadOptions),
   verify: () => benchVerify(scale),
