@@ -68,6 +68,12 @@ export const searches: readonly Search[] = [
     minutes: 3,
   },
   {
+    name: 'rotation',
+    description: 'The file source while logrotate rotates its log',
+    command: 'npm run sim:rotation -- --from {seed} --schedules 500',
+    minutes: 2,
+  },
+  {
     name: 'properties',
     description: 'Property tests with new cases',
     command: 'NARU_TEST_SEED={seed} npm test',

@@ -68,7 +68,7 @@ const common: readonly Stage[] = [
   { ...tier('simulation', 'Scenarios on simulated clusters', 20), programs: [] },
   {
     ...tier('system', 'The quick start, and the unit tests that need a program or a device', 10),
-    programs: ['openssl', ...faults],
+    programs: ['openssl', 'logrotate', ...faults],
   },
   {
     name: 'conformance',

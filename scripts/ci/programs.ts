@@ -96,6 +96,7 @@ export function programsOfTests(files: readonly string[]): string[] {
     [/^tests\/console\//, ['chromium', 'nginx']],
     [/^tests\/(connect|schema-registry)\//, connectServers],
     [/^tests\/compatibility\//, ['pg_ctlcluster']],
+    [/rotation.*\.system\./, ['logrotate']],
     [/^tests\/(processes|chaos|deploy|aged|manual)\/|\.system\./, ['openssl', 'kubectl', 'kcat', ...faults]],
     [/^tests\/package\//, arm64],
     [/^tests\/(streams\/|chaos\/|processes\/tiered)/, java],

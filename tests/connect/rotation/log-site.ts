@@ -1,0 +1,157 @@
+import { execFile } from 'node:child_process';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { gunzipSync } from 'node:zlib';
+
+/** How a log is written and rotated. */
+export interface Layout {
+  /** With `link`, the writer begins a new file and moves a symbolic link. The others are directives of logrotate. */
+  readonly method: 'create' | 'nocreate' | 'copytruncate' | 'link';
+  readonly naming: 'numbers' | 'dateext' | 'extension' | 'dateext and extension';
+  /** `foreign` is a compression that the source cannot read. */
+  readonly compression: 'none' | 'compress' | 'delaycompress' | 'foreign';
+  /** Whether there is an `olddir`, and whether the source is told of it. */
+  readonly olddir: 'none' | 'configured' | 'unknown';
+  /** The number of rotated files that are kept. */
+  readonly keep: number;
+  /** Whether the writer opens its file with `O_APPEND`. */
+  readonly appends: boolean;
+  readonly hasHeader: boolean;
+}
+
+export const header = 'number,text';
+const neighbours = ['app.log.lock', 'app-error.log', 'app-error.log.1', 'app.log.swp', 'app2.log'];
+
+/** A directory with a log, its writer, and a logrotate that has its own configuration and state. */
+export class LogSite {
+  readonly directory = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'naru-rotation-')));
+  readonly path = join(this.directory, 'logs/app.log');
+  /** The number of rotations so far. */
+  generation = 0;
+  #isRotating = false;
+  readonly #layout: Layout;
+  readonly #logrotate: string;
+  /** The descriptors of the writers by generation. The earlier ones are those of late writers. */
+  readonly #descriptors = new Map<number, number>();
+
+  constructor(layout: Layout, logrotate: string) {
+    this.#layout = layout;
+    this.#logrotate = logrotate;
+    fs.mkdirSync(join(this.directory, 'logs/old'), { recursive: true });
+    this.touchNeighbours();
+    this.#reopen();
+  }
+
+  touchNeighbours(): void {
+    for (const name of neighbours) fs.appendFileSync(join(this.directory, 'logs', name), 'foreign\n');
+  }
+
+  write(text: string, generation = this.generation): void {
+    fs.writeSync(this.#descriptors.get(generation) as number, text);
+  }
+
+  isDeleted(generation: number): boolean {
+    return fs.fstatSync(this.#descriptors.get(generation) as number).nlink === 0;
+  }
+
+  /** The newest generation that is deleted, hidden from the source, or compressed in a way that it cannot read. */
+  get lastUnreadable(): number {
+    const { keep, olddir, compression, method } = this.#layout;
+    const isHidden = method !== 'link' && (olddir === 'unknown' || compression === 'foreign');
+    return this.generation + Number(this.#isRotating) - 1 - (isHidden ? 0 : keep);
+  }
+
+  /** `betweenCopyAndTruncation` makes logrotate only copy, so that something can happen before the truncation. */
+  async rotate(betweenCopyAndTruncation?: () => Promise<void>): Promise<void> {
+    const { method, keep, hasHeader } = this.#layout;
+    this.#isRotating = true;
+    // Like a run of logrotate, this takes longer than a tick of the file system's clock.
+    if (method === 'link') await delay(5);
+    if (method === 'link') fs.rmSync(this.#linked(this.generation - keep), { force: true });
+    else await this.#runLogrotate(betweenCopyAndTruncation ? 'copy' : method);
+    if (betweenCopyAndTruncation) {
+      await betweenCopyAndTruncation();
+      fs.truncateSync(this.path);
+    }
+    this.#isRotating = false;
+    this.generation++;
+    if (method !== 'copytruncate') return this.#reopen();
+    this.#descriptors.set(this.generation, this.#descriptors.get(this.generation - 1) as number);
+    if (hasHeader) this.write(`${header}\n`);
+  }
+
+  /** The text of all files that the source can read, according to gzip and the disk. */
+  readableText(): string {
+    const { olddir, compression, method } = this.#layout;
+    const logs = join(this.directory, 'logs');
+    return fs
+      .readdirSync(logs, { recursive: olddir !== 'unknown' || method === 'link', withFileTypes: true })
+      .filter((entry) => entry.isFile() && !(compression === 'foreign' && entry.name.endsWith('.xz')))
+      .map(({ parentPath, name }) => {
+        const bytes = fs.readFileSync(join(parentPath, name));
+        return (name.endsWith('.gz') ? gunzipSync(bytes) : bytes).toString().replaceAll('\0', '');
+      })
+      .join('\n');
+  }
+
+  [Symbol.dispose](): void {
+    for (const descriptor of new Set(this.#descriptors.values())) fs.closeSync(descriptor);
+    fs.rmSync(this.directory, { recursive: true });
+  }
+
+  #linked(generation: number): string {
+    return join(this.directory, `logs/old/part${generation + 8}.txt`);
+  }
+
+  #reopen(): void {
+    const { method, appends, hasHeader } = this.#layout;
+    const file = method === 'link' ? this.#linked(this.generation) : this.path;
+    this.#descriptors.set(this.generation, fs.openSync(file, appends ? 'a' : 'w'));
+    if (hasHeader) this.write(`${header}\n`);
+    if (method !== 'link') return;
+    fs.symlinkSync(file, `${this.path}.new`);
+    fs.renameSync(`${this.path}.new`, this.path);
+  }
+
+  async #runLogrotate(method: string): Promise<void> {
+    const { naming, compression, olddir, keep } = this.#layout;
+    const [configuration, state] = ['logrotate.conf', 'state'].map((name) => join(this.directory, name)) as [
+      string,
+      string,
+    ];
+    const directives = [
+      method,
+      `rotate ${keep}`,
+      // logrotate has no clock to set, so each rotation gets its date as a literal text.
+      naming.includes('dateext') && `dateext\ndateformat -${dateOf(this.generation)}`,
+      naming.includes('extension') && 'extension .log',
+      compression !== 'none' && 'compress',
+      compression === 'foreign' && 'compressext .xz',
+      compression === 'delaycompress' && 'delaycompress',
+      olddir !== 'none' && 'olddir old',
+    ];
+    fs.writeFileSync(configuration, `${this.path} {\n${directives.filter(Boolean).join('\n')}\n}\n`, { mode: 0o600 });
+    if (naming.includes('dateext')) await this.#ageDatedFiles();
+    const options = { env: { PATH: '/usr/bin:/bin' } };
+    await promisify(execFile)(this.#logrotate, ['--force', '--state', state, configuration], options);
+  }
+
+  /** Does what logrotate does with the files that match its date format. */
+  async #ageDatedFiles(): Promise<void> {
+    const { compression, olddir, keep } = this.#layout;
+    const directory = join(this.directory, olddir === 'none' ? 'logs' : 'logs/old');
+    for (const name of fs.readdirSync(directory)) {
+      const file = join(directory, name);
+      if (name.includes(dateOf(this.generation - keep))) fs.rmSync(file);
+      else if (compression === 'delaycompress' && name.includes(dateOf(this.generation - 1)))
+        await promisify(execFile)('/bin/gzip', [file]);
+    }
+  }
+}
+
+function dateOf(generation: number): string {
+  return new Date(Date.UTC(2030, 0, 28 + generation)).toISOString().slice(0, 10);
+}

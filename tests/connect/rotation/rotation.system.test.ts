@@ -1,0 +1,14 @@
+import { beforeAll, expect, test } from 'vitest';
+import { installTimeoutMs, obtainProgram } from '../harness/programs.ts';
+import { loadFileSource } from './driven-source.ts';
+import { runSchedule } from './schedule.ts';
+
+let logrotate: string;
+beforeAll(async () => {
+  logrotate = await obtainProgram('logrotate', { debian: 'logrotate' });
+}, installTimeoutMs);
+
+test.each(Array.from({ length: 40 }, (_, index) => index + 1))('FileStreamSource passes schedule %i', async (seed) => {
+  const { violations, transcript } = await runSchedule(seed, await loadFileSource(), logrotate);
+  expect(violations, transcript.join('\n')).toEqual([]);
+});
