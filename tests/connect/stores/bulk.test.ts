@@ -1,6 +1,12 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { parquetReadObjects } from 'hyparquet';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { ifAvailable, pythonPackages, Unavailable } from '../../harness/installed.ts';
+import { run } from '../../harness/processes.ts';
 import { checkSink, contractRecords, contractTimeoutMs, type Item } from '../harness/contract.ts';
+import { installTimeoutMs } from '../harness/programs.ts';
 import { Fixture, patiently, untilError } from './fixture.ts';
 import { type FileServer, HdfsServer, S3Server } from './servers.ts';
 
@@ -79,6 +85,29 @@ describe.each(stores)('$name', ({ start, offsets, denied }) => {
       fixture.server.read(path),
     );
     expect(files.join('')).toBe('8\n'.repeat(8));
+  });
+
+  it('lets DuckDB sum prices over a directory whose first file has only whole ones', {
+    timeout: installTimeoutMs,
+  }, async ({ skip }) => {
+    const python = await ifAvailable(() => pythonPackages('duckdb', ['duckdb']));
+    if (python instanceof Unavailable) return skip(String(python));
+    const insert = { 'transforms.t.type': 'InsertField$Value', 'transforms.t.offset.field': 'offset' };
+    const settings = { 'format.class': 'ParquetFormat', 'flush.size': 100, transforms: 't', ...insert };
+    await using task = await fixture.startSink('prices', settings, []);
+    await using producer = fixture.cluster.client.producer();
+    const prices = ['20.00', '19.49'].flatMap((price) => Array<string>(100).fill(`{"price":${price}}`));
+    await producer.sendMany(prices.map((value) => ({ topic: 'prices', value })));
+    await fixture.untilCommitted(task, 'prices', 200);
+    const directory = mkdtempSync(join(tmpdir(), 'naru-prices-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    for (const [i, path] of (await fixture.server.paths('topics/prices')).entries())
+      writeFileSync(join(directory, `${i}.parquet`), await fixture.server.read(path));
+    const query = `SELECT round(sum(price)), count(DISTINCT filename) FROM read_parquet('${directory}/*', filename = true)`;
+    const script = 'import duckdb, sys; print(duckdb.sql(sys.argv[1]).fetchone())';
+    const { stdout, stderr } = await run(python, ['-c', script, query], { timeoutMs: 60_000 });
+    expect(stdout.trim(), stderr).toBe('(3949.0, 2)');
+    expect((await fixture.worker.worker.notes('prices').read()).warnings).toEqual([]);
   });
 
   it('names a missing permission, and skips no record because of it', async () => {

@@ -11,6 +11,8 @@ import { RedisServer } from './servers.ts';
 const fixture = new Fixture(() => RedisServer.start());
 const sink = { 'connector.class': 'com.redis.kafka.connect.RedisSinkConnector' };
 const source = { 'connector.class': 'com.redis.kafka.connect.RedisStreamSourceConnector' };
+const gapsOf = async (name: string): Promise<string[]> =>
+  (await fixture.worker.worker.notes(name).read()).warnings.map(({ message }) => message);
 
 it('replaces and deletes hashes, and sets invalid records aside', async () => {
   const { client } = fixture.server;
@@ -162,7 +164,44 @@ it('reads from the end of a stream, misses nothing while stopped, and skips bina
   await expect.poll(() => fixture.read('tail'), patiently).toEqual([['3-0', value]]);
   expect(fixture.worker.logs()).not.toContain('was trimmed');
   await client.multi().xadd('tail', '4-0', 'n', 'lost').xadd('tail', 'MAXLEN', 1, '5-0', 'n', 'kept').exec();
-  await expect.poll(() => fixture.worker.logs(), patiently).toContain('was trimmed');
+  await expect
+    .poll(() => gapsOf('tail'), patiently)
+    .toEqual([expect.stringMatching(/: 1 between 3-0 and 5-0 of tail$/)]);
+});
+
+it('reports only the trimmed entries that it has not read, also after a restart', async () => {
+  const add = (id: number) => fixture.server.client.xadd('short', 'MAXLEN', 1, `${id}-0`, 'n', id);
+  await createTopic(fixture.cluster.client, { name: 'short', partitions: 1 });
+  const runUntil = async (count: number): Promise<string[]> => {
+    const task = await fixture.start('short', { ...source, 'redis.stream.name': 'short' });
+    await expect.poll(() => fixture.read('short'), patiently).toHaveLength(count);
+    await task.stop();
+    return gapsOf('short');
+  };
+  for (const id of [1, 2]) await add(id);
+  expect(await runUntil(1)).toEqual([]);
+  await add(3);
+  expect(await runUntil(2)).toEqual([]);
+  for (const id of [4, 5, 6]) await add(id);
+  expect(await runUntil(3)).toEqual([expect.stringMatching(/entries are missing: 2 between 3-0 and 6-0 of short$/)]);
+});
+
+it.for(['busy', 'idle', 'stopped'])('warns if Redis is emptied under a sink that is %s', async (name) => {
+  const settings = { ...sink, 'redis.type': 'hash', topics: name };
+  await using first = await fixture.startSink(name, settings, [['a', { n: 1 }]]);
+  await fixture.untilCommitted(first, name, 1);
+  await first.stop();
+  await using producer = fixture.cluster.client.producer();
+  const write = () => producer.send({ topic: name, key: 'b', value: '{"n":2}' });
+  await using second = await fixture.start(name, settings);
+  await write();
+  await fixture.untilCommitted(second, name, 2);
+  if (name === 'stopped') await second.stop();
+  expect(await gapsOf(name)).toEqual([]);
+  await fixture.server.client.flushall();
+  await using _third = name === 'stopped' ? await fixture.start(name, settings) : undefined;
+  if (name !== 'idle') await write();
+  await expect.poll(() => gapsOf(name), patiently).toEqual([expect.stringContaining(`before offset 2 of ${name}-0`)]);
 });
 
 it('keeps the contract with hashes', { timeout: contractTimeoutMs }, async () => {

@@ -34,6 +34,18 @@ it('replaces and deletes documents, and sets only the refused records aside', as
   expect(await fixture.server.documents('products')).toEqual({ a: { n: 6 }, [unusual]: { n: 5 } });
 });
 
+it('reports fractions in an integer field, and skipped documents', async () => {
+  await fixture.deliver('prices', { 'behavior.on.malformed.documents': 'warn' }, [
+    ['a', { item: { price: 20 }, weight: 0.5 }],
+    ['b', { item: { price: 19.49 }, weight: 1.5 }],
+    ['c', { weight: 'text' }],
+  ]);
+  expect((await fixture.worker.worker.notes('prices').read()).warnings.map(({ message }) => message)).toEqual([
+    expect.stringMatching(/integer field: item.price of the index prices$/),
+    expect.stringMatching(/: offset 2 of prices-0$/),
+  ]);
+});
+
 it('does not replace a document with an older record, and says so', async () => {
   await fixture.deliver(
     'newer',

@@ -3,7 +3,7 @@ import type { SchemaAndValue } from '../data/schema.ts';
 import type { Awaitable } from './connector.ts';
 import type { Configurable, PluginConfig, PluginSettings, Properties } from './plugin.ts';
 
-/** A value that was written, but not exactly. */
+/** A value that was converted, but not exactly. */
 export interface ConversionLoss {
   /** The topic of the record. */
   readonly topic: string;
@@ -19,7 +19,7 @@ export interface Converter {
   fromConnect(topic: string, data: SchemaAndValue): Awaitable<Uint8Array | null>;
   /** Returns the value of the bytes. Throws a `DataError` if they are invalid. */
   toConnect(topic: string, bytes: Buffer | null): Awaitable<SchemaAndValue>;
-  /** Receives the function with which the converter reports its losses to the status of a source. */
+  /** Receives the function with which the converter reports its losses to the connector's status. */
   reportLosses?(report: (loss: ConversionLoss) => void): void;
 }
 

@@ -18,6 +18,8 @@ export const fencingSetting = {
 export interface Claim extends AssignedPartition, TopicOffset {
   /** Changes when the group's offset is reset or altered. An offset that was stored with another lineage is void. */
   readonly lineage: string;
+  /** Whether the lineage begins with this claim, so that the target cannot have an offset with it. */
+  readonly isNew?: boolean;
   /** The latest repair, if its records still exist. */
   readonly repair: Repair | undefined;
 }

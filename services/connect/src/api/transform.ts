@@ -1,6 +1,7 @@
 import type { ClientLogger } from '@naru/client';
 import type { Configurable, PluginConfig, PluginSettings } from './plugin.ts';
 import type { ConnectRecord } from './record.ts';
+import type { Warnings } from './warnings.ts';
 
 /** Returns the changed record, several records, or null to drop the record. It must not modify its argument. */
 export type Transform = (record: ConnectRecord) => ConnectRecord | readonly ConnectRecord[] | null;
@@ -10,8 +11,8 @@ export type Predicate = (record: ConnectRecord) => boolean;
 
 /** A transform with its settings, which follow the prefix `transforms.ALIAS.`. */
 export interface TransformPlugin<S extends PluginSettings = PluginSettings> extends Configurable<S> {
-  /** Creates the transform of one task. The worker passes the log of that task. */
-  create(config: PluginConfig<S>, log?: ClientLogger): Transform;
+  /** Creates the transform of one task. The worker passes the log and the warnings of that task. */
+  create(config: PluginConfig<S>, log?: ClientLogger, warnings?: Warnings): Transform;
 }
 
 /** A predicate with its settings, which follow the prefix `predicates.ALIAS.`. */

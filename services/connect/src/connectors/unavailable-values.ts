@@ -56,6 +56,10 @@ export class UnavailableValues {
   warnOfMissing({ origin: { topic, partition, offset } }: SinkRecord): void {
     this.#context.gauge('incomplete_records', ++this.#missing);
     const message = `an unchanged large value is neither in the record nor in the target, and is left out: ${fullIdentity}`;
-    this.#context.log.warn({ topic, partition, offset }, message);
+    this.#context.warnings?.reportGap({
+      id: 'incomplete',
+      message,
+      place: `offset ${offset} of ${topic}-${partition}`,
+    });
   }
 }

@@ -1,6 +1,6 @@
 // Converters for a single string, number, boolean or byte array.
 import { serdes } from '@naru/client';
-import { type ConverterPlugin, converter } from '../api/converter.ts';
+import { type ConversionLoss, type ConverterPlugin, converter } from '../api/converter.ts';
 import { DataError } from '../api/errors.ts';
 import { javaText } from '../data/java-text.ts';
 import { shortestFloat, toPhysical } from '../data/physical.ts';
@@ -20,12 +20,32 @@ export const StringConverter = converter({
       doc: 'The character set.',
     },
   },
-  create(config) {
-    const { encode, decode } = charsets[config['converter.encoding']];
+  create({ 'converter.encoding': name }, part) {
+    const { encode, decode } = charsets[name];
+    const isUnicode = name.startsWith('UTF');
+    let report: ((loss: ConversionLoss) => void) | undefined;
+    const onReplaced = (topic: string): void =>
+      report?.({
+        topic,
+        problem: `StringConverter replaces what is not ${name} in a ${part}: use another encoding or ByteArrayConverter`,
+      });
     return {
-      fromConnect: (_topic, { schema, value }) =>
-        value === null || value === undefined ? null : encode(javaText(value, schema)),
-      toConnect: (_topic, bytes) => ({ schema: optionalString, value: bytes && decode(bytes) }),
+      reportLosses(listener) {
+        report = listener;
+      },
+      fromConnect(topic, { schema, value }) {
+        if (value === null || value === undefined) return null;
+        const text = javaText(value, schema);
+        const bytes = encode(text);
+        if ((!isUnicode || !text.isWellFormed()) && decode(bytes) !== text) onReplaced(topic);
+        return bytes;
+      },
+      toConnect(topic, bytes) {
+        const value = bytes && decode(bytes);
+        if (value?.includes('\ufffd') && !encode(value).equals(bytes as Buffer) && !name.startsWith('UTF-16'))
+          onReplaced(topic);
+        return { schema: optionalString, value };
+      },
     };
   },
 });

@@ -1,6 +1,6 @@
 import type { TaskContext } from '../api/connector.ts';
 import { DataError } from '../api/errors.ts';
-import type { Warnings } from '../api/warnings.ts';
+import type { Gap } from '../api/warnings.ts';
 
 export const lossSetting = {
   'lossy.conversions': {
@@ -19,10 +19,18 @@ export type LossHandler = (problem: string) => void;
 /** Names in records can make the number of problems unlimited. */
 const problemsMax = 10_000;
 
-/** Returns a handler that shows each problem as a gap in the status, instead of only in the log. */
-export function gapHandler(mode: LossMode, warnings: Warnings | undefined, id: string, message: string): LossHandler {
-  if (mode !== 'warn') return lossHandler(mode, undefined);
-  return (place) => warnings?.reportGap({ id, message, place });
+/** Returns a handler whose warnings are also gaps in the status. The problem is the place of its gap. */
+export function gapHandler(
+  mode: LossMode,
+  { log, warnings }: Pick<TaskContext<unknown>, 'log' | 'warnings'>,
+  { id, message }: Pick<Gap, 'id' | 'message'>,
+): LossHandler {
+  const handle = lossHandler(mode, log);
+  if (mode !== 'warn') return handle;
+  return (place) => {
+    handle(place);
+    warnings?.reportGap({ id, message, place });
+  };
 }
 
 /** Warns of each problem at every power of ten. `place` is for the warning, because callers add it to errors. */

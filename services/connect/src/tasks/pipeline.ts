@@ -4,6 +4,7 @@ import type { ConversionLoss, Converter } from '../api/converter.ts';
 import { DataError } from '../api/errors.ts';
 import type { ConnectRecord, Header, SinkRecord, TopicOffset } from '../api/record.ts';
 import type { Predicate, Transform } from '../api/transform.ts';
+import type { Warnings } from '../api/warnings.ts';
 import { keyValues } from '../data/key-values.ts';
 import type { SchemaAndValue } from '../data/schema.ts';
 import type { Part, Plan } from '../plugins/plan.ts';
@@ -54,7 +55,7 @@ interface TransformStage extends Stage {
 /** The built-in converters whose results can be views of the consumed bytes. */
 const returnsViews = /ByteArray|Protobuf|SimpleHeader/;
 
-export async function createPipeline(plan: Plan, log?: ClientLogger): Promise<Pipeline> {
+export async function createPipeline(plan: Plan, log?: ClientLogger, warnings?: Warnings): Promise<Pipeline> {
   const { converters, transforms, common } = plan;
   const hasUserSteps = transforms.some(({ name, predicate }) => isUserCode(name) || isUserCode(predicate?.name ?? ''));
   const reachesUser = hasUserSteps || isUserCode(common['connector.class']);
@@ -72,9 +73,31 @@ export async function createPipeline(plan: Plan, log?: ClientLogger): Promise<Pi
   };
   const steps = transforms.map(({ name, plugin, config, predicate, negate }): TransformStage => {
     const selects = predicate?.plugin.create(predicate.config);
-    return { stage: 'TRANSFORMATION', plugin: name, transform: plugin.create(config, log), predicate: selects, negate };
+    return {
+      stage: 'TRANSFORMATION',
+      plugin: name,
+      transform: plugin.create(config, log, warnings),
+      predicate: selects,
+      negate,
+    };
   });
-  return new Pipeline(await create('key'), await create('value'), await create('header'), steps, hasUserSteps);
+  const pipeline = new Pipeline(
+    await create('key'),
+    await create('value'),
+    await create('header'),
+    steps,
+    hasUserSteps,
+  );
+  pipeline.reportLosses(({ topic, problem, setting }) => {
+    const fix = setting ? ([{ kind: 'setting', text: setting }] as const) : undefined;
+    warnings?.reportGap({
+      id: 'converter',
+      message: 'a converter has changed values',
+      place: `in ${topic}, ${problem}`,
+      steps: fix,
+    });
+  });
+  return pipeline;
 }
 
 /**

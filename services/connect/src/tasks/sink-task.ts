@@ -42,7 +42,11 @@ const replacementsMax = 3;
 
 /** Runs a sink task until it is stopped or fails. */
 export async function runSink(scope: TaskScope<SinkPlan>): Promise<void> {
-  await new SinkRun(scope, await createPipeline(scope.plan, scope.log), await DeadLetters.open(scope)).run();
+  await new SinkRun(
+    scope,
+    await createPipeline(scope.plan, scope.log, scope.context.warnings),
+    await DeadLetters.open(scope),
+  ).run();
 }
 
 /**
@@ -490,7 +494,7 @@ class SinkRun {
       if (one.offset === undefined) this.#consumer.seekToBeginning([one]);
       else this.#consumer.seek(one, one.offset);
     }
-    this.#pipeline = await createPipeline(plan, log);
+    this.#pipeline = await createPipeline(plan, log, this.#scope.context.warnings);
     if (this.#failedFlushes <= replacementsMax) await this.#stopTask().then(() => this.#startTask());
     this.#isInDoubt = false;
     await this.#open(partitions);

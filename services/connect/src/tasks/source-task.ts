@@ -28,7 +28,7 @@ export async function runSource(scope: TaskScope<SourcePlan>): Promise<void> {
     settings['exactly.once.source.support'] === 'enabled' ? plan.source['transaction.boundary'] : undefined;
   const ownIntervalMs = boundary === 'interval' ? plan.source['transaction.boundary.interval.ms'] : undefined;
   const intervalMs = ownIntervalMs ?? settings['offset.flush.interval.ms'];
-  const pipeline = await createPipeline(plan, scope.log);
+  const pipeline = await createPipeline(plan, scope.log, scope.context.warnings);
   const producer = client.producer({
     ...patientProducer,
     'client.id': `connector-producer-${spec.connector}-${spec.task}`,

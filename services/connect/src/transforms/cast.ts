@@ -23,8 +23,9 @@ export const Cast = variants({
     },
     ...defaultSetting,
   },
-  create({ spec, 'replace.null.with.default': usesDefault }) {
-    const parsed = parseSpec(spec);
+  create({ spec, 'replace.null.with.default': usesDefault }, _log, warnings) {
+    const message = 'Cast has changed numbers that are outside the range of their type';
+    const parsed = parseSpec(spec, (place) => warnings?.reportGap({ id: 'transform', message, place }));
     return skippingNull(
       parsed instanceof Map
         ? editFields({ usesDefault, keepsOptional: true, replacements: parsed })
@@ -33,16 +34,21 @@ export const Cast = variants({
   },
 });
 
-function parseSpec(spec: readonly string[]): Replacement | Map<string, Replacement> {
+function parseSpec(
+  spec: readonly string[],
+  onOverflow?: (item: string) => void,
+): Replacement | Map<string, Replacement> {
   const pairs = spec.map((item) => item.split(':').map((part) => part.trim()));
-  if (pairs.length === 1 && pairs[0]!.length === 1) return castTo(pairs[0]![0]!, true);
+  if (pairs.length === 1 && pairs[0]!.length === 1) return castTo(pairs[0]![0]!, true, () => onOverflow?.(spec[0]!));
   if (pairs.length > 0 && pairs.every((pair) => pair.length === 2)) {
-    return new Map(pairs.map(([field, type]) => [field!, castTo(type!, false)]));
+    return new Map(
+      pairs.map(([field, type]) => [field!, castTo(type!, false, () => onOverflow?.(`${field}:${type}`))]),
+    );
   }
   throw new ConnectError('it must be a single type, or a list of field:type pairs');
 }
 
-function castTo(typeName: string, isWhole: boolean): Replacement {
+function castTo(typeName: string, isWhole: boolean, onOverflow: () => void): Replacement {
   const type = targets.get(typeName.toLowerCase());
   if (type === undefined)
     throw new ConnectError(`the type '${typeName}' is not one of ${[...targets.keys()].join(', ')}`);
@@ -54,8 +60,18 @@ function castTo(typeName: string, isWhole: boolean): Replacement {
       optional: schema.optional === true,
       ...((schema.default ?? null) !== null && { default: cast(schema.default, schema, type) }),
     }),
-    value: (value, schema) => cast(value, schema, type),
+    value(value, schema) {
+      const result = cast(value, schema, type);
+      if (result !== value && type.startsWith('int') && overflows(numberOf(value, schema), result)) onOverflow();
+      return result;
+    },
   };
+}
+
+/** A cast to an integer is meant to drop the fraction, and nothing else. */
+function overflows(value: number | bigint | Decimal | undefined, result: unknown): boolean {
+  if (typeof value === 'number') return Math.trunc(value) !== Number(result);
+  return value !== undefined && truncated(value, 64) !== BigInt(result as number | bigint);
 }
 
 /** Converts a value that is not null to a primitive type, with the results of Java's conversions. */

@@ -76,7 +76,7 @@ export const EventRouter = transform({
   config: settings,
   validate: (config) =>
     replacementProblem('route.topic.', config['route.topic.regex'], config['route.topic.replacement']),
-  create(config, log) {
+  create(config, log, warnings) {
     const { 'route.topic.regex': regex, 'route.topic.replacement': replacement } = config;
     const route = RegexRouter.create({ regex, replacement });
     const messageOf = messageReader(config);
@@ -90,6 +90,11 @@ export const EventRouter = transform({
       if (onUpdate === 'fatal')
         throw new ConnectError(`an outbox row of ${topic} was updated: table.op.invalid.behavior=warn skips updates`);
       log?.[onUpdate]({ topic }, 'skipped the update of an outbox row');
+      warnings?.reportGap({
+        id: 'transform',
+        message: 'updates of outbox rows are skipped',
+        place: `the outbox ${topic}`,
+      });
       return null;
     };
   },

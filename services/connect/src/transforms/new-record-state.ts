@@ -49,7 +49,7 @@ const settings = {
 export const ExtractNewRecordState = transform({
   config: settings,
   unsupported: { 'drop.fields.header.name': 'fields cannot be dropped by a header: use ReplaceField' },
-  create(config, log) {
+  create(config, log, warnings) {
     const { onDelete, keepsTombstones } = modeOf(config);
     const fields = config['add.fields'].map((item) => new Metadata(item, config['add.fields.prefix']));
     const headers = config['add.headers'].map((item) => new Metadata(item, config['add.headers.prefix']));
@@ -63,8 +63,13 @@ export const ExtractNewRecordState = transform({
         return keepsTombstones ? { ...record, headers: [...record.headers, ...tombstoneHeaders] } : null;
       if (!isEvent(event, valueSchema)) return record;
       const isDelete = getField(event, 'after') === null;
-      if (event.op === 't')
-        log?.warn({ topic: record.topic }, 'a truncate event is dropped, so copies keep their rows');
+      if (event.op === 't') {
+        const message = 'a truncate event is dropped, so copies keep their rows';
+        log?.warn({ topic: record.topic }, message);
+        warnings?.reportGap({ id: 'transform', message, place: `${record.topic} at ts_ms ${event.ts_ms}` });
+      } else if (event.op === 'd' && onDelete !== 'drop' && getField(event, 'before') === null) {
+        warnings?.reportGap({ id: 'transform', message: 'deletes without their row are dropped', place: record.topic });
+      }
       if (isDelete && (onDelete === 'drop' || getField(event, 'before') === null)) return null;
       const side = isDelete ? 'before' : 'after';
       const row = requireFields(event[side], undefined);

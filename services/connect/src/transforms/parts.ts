@@ -1,6 +1,6 @@
 // What the transforms of keys and values have in common.
 import { DataError } from '../api/errors.ts';
-import type { Configurable, PluginConfig, PluginSettings } from '../api/plugin.ts';
+import type { Configurable, PluginSettings } from '../api/plugin.ts';
 import type { ConnectRecord, Header } from '../api/record.ts';
 import type { TransformPlugin } from '../api/transform.ts';
 import { required } from '../data/physical.ts';
@@ -19,12 +19,12 @@ export type Variants = Readonly<Record<'Key' | 'Value', TransformPlugin>>;
 
 /** Defines a transform that applies to either the key or the value. */
 export function variants<const S extends PluginSettings>(
-  definition: Configurable<S> & { create(config: PluginConfig<S>): Change },
+  definition: Configurable<S> & { create(...parts: Parameters<TransformPlugin<S>['create']>): Change },
 ): Variants {
   const variant = (isKey: boolean): TransformPlugin<S> => ({
     ...definition,
-    create(config) {
-      const change = definition.create(config);
+    create(...parts) {
+      const change = definition.create(...parts);
       return (record) => {
         const {
           schema,

@@ -46,7 +46,7 @@ export function contextOf(connector: Connector, properties: Properties, signal: 
     log: silentLogger,
     clock: { wallMs: Date.now, monotonicMs: Date.now, sleep, yield() {} },
     offsets: { get() {}, onCommitted() {} },
-    warnings: { async raise() {}, async clear() {}, list: async () => [] },
+    warnings: { async raise() {}, async clear() {}, reportGap() {}, clearGap() {}, list: async () => [] },
     ...(connector.type === 'source' && { repairs }),
     // A refused value is observed as a missing row.
     errors: { report() {}, async flush() {} },

@@ -43,8 +43,11 @@ function hasOffsets(config: Config): boolean {
 }
 
 async function* read(context: SourceContext<Config>): AsyncGenerator<SourceItem[]> {
-  const { config, offsets, errors, clock, warnings } = context;
-  const onLoss = gapHandler(config['lossy.conversions'], warnings, 'replaced', 'characters were replaced');
+  const { config, offsets, errors, clock } = context;
+  const onLoss = gapHandler(config['lossy.conversions'], context, {
+    id: 'replaced',
+    message: 'characters were replaced',
+  });
   const endpoint = new Endpoint(context);
   let offset = offsets.get(partition)?.offset?.toString();
   try {

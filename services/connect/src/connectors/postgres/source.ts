@@ -142,6 +142,11 @@ async function prepare(capture: Capture, stored: Position | undefined, found: Su
     if (mode !== 'when_needed' && mode !== 'always' && !isRequested)
       throw new GapError(capture, problem, { mustDropSlot });
     capture.log.warn({}, `${problem}; a new snapshot is taken`);
+    // The snapshot repairs the copies, but other consumers never receive these changes.
+    if (mode === 'when_needed' && !isRequested) {
+      const message = `a new snapshot replaces changes that cannot be read, because ${gap}`;
+      capture.warnings.reportGap({ id: 'unread-changes', message, place: `after ${formatLsn(stored.lsn)}` });
+    }
   }
   if (capture.config['slot.failover'] && capture.version < 17)
     capture.log.warn({}, 'slot.failover needs PostgreSQL 17 or later, so a failover loses the slot');

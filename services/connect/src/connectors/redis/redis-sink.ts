@@ -10,6 +10,8 @@ import { Connection, connectionSettings } from './connection.ts';
 import { type Command, Fence } from './fence.ts';
 
 const topicPlaceholder = `\${topic}`;
+/** How often an idle sink checks that Redis still has its keys. */
+const checkMs = 10_000;
 const typeOfCommand = { HSET: 'hash', SET: 'string', XADD: 'stream' } as const;
 
 const settings = {
@@ -60,10 +62,10 @@ return missing`;
 export const RedisSink: SinkConnector = sink({
   config: settings,
   async start(context: KeyedContext<Config>): Promise<KeyedTask> {
-    const { config, signal, errors, host } = context;
+    const { config, signal, errors, host, clock, log } = context;
     const unavailable = new UnavailableValues(context);
     const connection = new Connection(config, signal);
-    const fence = new Fence(connection);
+    const fence = new Fence(connection, context);
     await connection.prepare();
     const write = async (records: readonly SinkRecord[], ends: readonly TopicOffset[]): Promise<SinkRecord[]> => {
       const refused = new Map<SinkRecord, DataError>();
@@ -98,8 +100,15 @@ export const RedisSink: SinkConnector = sink({
       stop: () => connection.close(),
     };
     if (typeOf(config) === 'stream') return task;
+    let checkAtMs = 0;
     return {
       ...task,
+      async idle() {
+        if (clock.monotonicMs() < checkAtMs) return;
+        await fence.check().catch((err) => log.debug({ err }, 'cannot check whether Redis was emptied'));
+        checkAtMs = clock.monotonicMs() + checkMs;
+      },
+      close: (partitions) => fence.release(partitions),
       [keyed]: true,
       isRepeatable: true,
       write,

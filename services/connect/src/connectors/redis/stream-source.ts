@@ -5,6 +5,7 @@ import { DataError } from '../../api/errors.ts';
 import type { Schema } from '../../data/schema.ts';
 import { type Fields, setField } from '../../data/values.ts';
 import { Connection, connectionSettings } from './connection.ts';
+import { rankOf, StreamLosses } from './stream-losses.ts';
 
 const streamPlaceholder = `\${stream}`;
 /** Shorter than the shortest `redis.timeout`. */
@@ -45,13 +46,14 @@ export const RedisStreamSource: SourceConnector = source({
       ? {}
       : { topic: `'${topicOf(config)}' is not a valid topic: set topic to letters, digits, '.', '_' and '-'` },
   supportsExactlyOnce: () => true,
-  async *read({ config, offsets, errors, log, signal, requestCommit }) {
+  async *read({ config, offsets, errors, warnings, signal, requestCommit }) {
     const { 'redis.stream.name': stream, 'redis.stream.encoding': encoding, 'batch.size': count } = config;
     const [partition, topic] = [{ stream }, topicOf(config)];
     const connection = new Connection(config, signal);
     let id = String(offsets.get(partition)?.offset ?? config['redis.stream.offset']);
     let checksum = offsets.get(partition)?.__crc;
-    let hasWarned = false;
+    const losses = new StreamLosses(connection, stream, warnings);
+    losses.added = (offsets.get(partition)?.__added as number | null) ?? undefined;
     try {
       if (id === '$') {
         // The end is determined once and stored, or a restart would skip the entries that were added meanwhile.
@@ -65,21 +67,26 @@ export const RedisStreamSource: SourceConnector = source({
           redis.xreadBuffer('COUNT', count, 'BLOCK', blockMs, 'STREAMS', stream, id),
         );
         if (checksum !== undefined && (await isReplaced(connection, stream, id, checksum))) {
-          log.warn({ stream, id }, 'the stream was created again, and is read from its beginning');
-          [id, checksum] = ['0-0', undefined];
+          const message =
+            'the stream was created again and is read from its beginning, so its last entries may be missing';
+          warnings?.reportGap({ id: 'recreated', message, place: `after ${id} of ${stream} (checksum ${checksum})` });
+          [id, checksum, losses.added] = ['0-0', undefined, undefined];
           yield { partition, offset: { offset: id } };
           continue;
         }
-        if (reply !== null && id !== '0-0' && !hasWarned && (await isTrimmed(connection, stream, id))) {
-          log.warn({ stream, id }, "the stream was trimmed beyond the connector's offset, so entries may be missing");
-          hasWarned = true;
-        }
+        const entries = reply?.[0]?.[1] ?? [];
+        await losses.check(
+          id,
+          entries.map(([entry]) => String(entry)),
+          entries.length < count,
+        );
         const items: SourceItem[] = [];
-        for (const [entry, fields] of reply?.[0]?.[1] ?? []) {
+        for (const [entry, fields] of entries) {
           id = String(entry);
           const body = bodyOf(fields, encoding);
           checksum = checksumOf(fields);
-          const position = { partition, offset: { offset: id, __crc: checksum } };
+          if (losses.added !== undefined) losses.added++;
+          const position = { partition, offset: { offset: id, __crc: checksum, __added: losses.added ?? null } };
           if (body === undefined) {
             yield items.splice(0);
             errors.report(new DataError(`the entry ${id} is not UTF-8: set redis.stream.encoding=base64`));
@@ -103,7 +110,6 @@ function checksumOf(fields: readonly Buffer[]): number {
 
 /** An application that chooses its own ids can use them again after it has deleted the stream. */
 function isReplaced(connection: Connection, stream: string, id: string, checksum: unknown): Promise<boolean> {
-  const rank = (one: unknown): string => String(one).replace(/\d+/g, (digits) => digits.padStart(20, '0'));
   return connection.run(async (redis) => {
     const [entry] = await redis.xrevrangeBuffer(stream, id, '-', 'COUNT', 1);
     if (entry === undefined) return false;
@@ -111,13 +117,8 @@ function isReplaced(connection: Connection, stream: string, id: string, checksum
     // The entry is gone although older ones remain. Redis 7 knows whether it may have been deleted singly.
     const info = (await redis.xinfo('STREAM', stream)) as unknown[];
     const limits = ['last-generated-id', 'max-deleted-entry-id'].filter((name) => info.includes(name));
-    return limits.some((name) => rank(info[info.indexOf(name) + 1]) < rank(id));
+    return limits.some((name) => rankOf(info[info.indexOf(name) + 1]) < rankOf(id));
   });
-}
-
-/** Ids are not consecutive, so the only sign of a gap is that no entry up to the offset remains. */
-async function isTrimmed(connection: Connection, stream: string, id: string): Promise<boolean> {
-  return (await connection.run((redis) => redis.xrange(stream, '-', id, 'COUNT', 1))).length === 0;
 }
 
 function topicOf(config: { readonly topic: string; readonly 'redis.stream.name': string }): string {

@@ -13,6 +13,7 @@ export interface Action {
   readonly record: SinkRecord;
   readonly index: string;
   readonly lines: string;
+  readonly fields?: unknown;
   /** Whether the document lacks values that the server is expected to have. */
   readonly isPartial?: boolean;
 }
@@ -50,13 +51,12 @@ export function actionOf(
   const isPartial = !ignoresKey && unavailable.find(fields) !== undefined;
   if (isPartial && !isUpsert) unavailable.refuse(fields, 'set write.method=upsert');
   const present = isPartial ? unavailable.without(fields) : fields;
-  const document = jsonText(
-    mapping && record.valueSchema ? documentValue(present, record.valueSchema, mapping) : present,
-  );
+  const written = mapping && record.valueSchema ? documentValue(present, record.valueSchema, mapping) : present;
+  const document = jsonText(written);
   const lines = isUpsert
     ? `{"update":${target}}\n{"doc":${document},"doc_as_upsert":true}\n`
     : `{"index":${target}}\n${document}\n`;
-  return { record, index, lines, isPartial };
+  return { record, index, lines, fields: written, isPartial };
 }
 
 /** Refuses names that the server would read as a pattern, a list or an expression, or that are reserved for itself. */

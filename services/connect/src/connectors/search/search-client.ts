@@ -90,6 +90,12 @@ export class SearchClient {
     return { mapping: wanted, reason: reasonOf({ ...response.body, status: response.status }) };
   }
 
+  /** Returns the mappings of an index, or of those behind an alias. There are none if it is missing or forbidden. */
+  async mappingsOf(index: string): Promise<Mapping[]> {
+    const { status, body } = await this.#request('GET', `${encodeURIComponent(index)}/_mapping`, undefined, optional);
+    return status === 200 ? (Object.values(body) as { mappings?: Mapping }[]).map((one) => one?.mappings ?? {}) : [];
+  }
+
   /** Returns the `_meta` of the mapping, or undefined if the index is missing, forbidden, or an alias of several. */
   async metaOf(index: string): Promise<Record<string, unknown> | undefined> {
     const path = `${encodeURIComponent(index)}/_mapping`;

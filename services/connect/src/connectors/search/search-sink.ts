@@ -1,9 +1,11 @@
+import { isUtf8 } from 'node:buffer';
 import { type AssignedPartition, type SinkConnector, type SinkContext, sink } from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
 import { type KeyedTask, keyed } from '../../api/keyed-sink.ts';
 import type { SinkRecord } from '../../api/record.ts';
 import { UnavailableValues } from '../unavailable-values.ts';
 import { type Action, actionOf, indexOf } from './documents.ts';
+import { Fractions } from './fractions.ts';
 import { IndexOrigins, indexesMax } from './index-origins.ts';
 import { type Mapping, mappingOf } from './mapping.ts';
 import { type Refusal, SearchClient } from './search-client.ts';
@@ -39,13 +41,15 @@ class SearchTask implements KeyedTask {
   readonly #mappings = new Map<string, Mapping>();
   readonly #unavailable: UnavailableValues;
   readonly #origins: IndexOrigins | undefined;
+  readonly #fractions: Fractions;
   #outdated = 0;
 
   constructor(context: SinkContext<SearchConfig>) {
     this.#context = context;
     this.#client = new SearchClient(context.config, context.signal);
     this.#unavailable = new UnavailableValues(context);
-    const { config, log } = context;
+    const { config, log, warnings } = context;
+    this.#fractions = new Fractions(this.#client, warnings);
     this[keyed] = config['behavior.on.null.values'] === 'delete' && !config['key.ignore'];
     const usesOffsets =
       config['write.method'] === 'insert' || config['key.ignore'] || config['topic.key.ignore'].length > 0;
@@ -68,6 +72,8 @@ class SearchTask implements KeyedTask {
           : undefined;
         const action = actionOf(record, part, this.#context.config, this.#unavailable, mapping);
         if (action !== undefined) actions.push(action);
+        if (record.value instanceof Uint8Array && !isUtf8(record.value))
+          this.#reportGap('replaced', 'bytes that are not UTF-8 were replaced in a document', record);
       } catch (error) {
         if (!(error instanceof DataError)) throw error;
         invalid.set(record, error);
@@ -76,6 +82,7 @@ class SearchTask implements KeyedTask {
     await this.#origins?.check(actions, false);
     const refusals = await this.#client.bulk(actions);
     await this.#origins?.check(actions, true);
+    await this.#fractions.check(actions);
     // Reporting can fail the task, so the valid records are written first.
     for (const refusal of refusals) this.#report(refusal);
     for (const [record, error] of invalid) this.#context.errors.report(record, error);
@@ -117,6 +124,18 @@ class SearchTask implements KeyedTask {
       log.warn({ ...fields, count: this.#outdated }, `skipped records that are older than their documents: ${advice}`);
     } else if (config['behavior.on.malformed.documents'] === 'fail') {
       errors.report(record, new DataError(`the index ${index} refuses the document: ${reason}`));
-    } else log.warn(fields, 'skipped a document that the server refuses');
+    } else {
+      log.warn(fields, 'skipped a document that the server refuses');
+      if (config['behavior.on.malformed.documents'] === 'warn')
+        this.#reportGap(
+          'refused',
+          "the server has refused a document, for a reason that the worker's log names",
+          record,
+        );
+    }
+  }
+
+  #reportGap(id: string, message: string, { origin: { topic, partition, offset } }: SinkRecord): void {
+    this.#context.warnings?.reportGap({ id, message, place: `offset ${offset} of ${topic}-${partition}` });
   }
 }

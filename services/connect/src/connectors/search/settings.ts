@@ -62,7 +62,7 @@ export const searchSettings = {
     oneOf: ['fail', 'warn', 'ignore'],
     anyCase: true,
     default: 'fail',
-    doc: 'With fail, a document that the server refuses follows errors.tolerance. Otherwise it is logged and skipped.',
+    doc: 'With fail, a document that the server refuses follows errors.tolerance. Otherwise it is skipped, with warn as a gap.',
   },
   'batch.size': { type: 'int', default: 2_000, min: 1, doc: 'The maximum number of records in a request.' },
   'bulk.size.bytes': {

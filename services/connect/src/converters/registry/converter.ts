@@ -129,25 +129,32 @@ export function registryConverter<T extends SchemaType>(
         withoutSchema ??= encoder(undefined);
         return withoutSchema(topic, value);
       }),
-    toConnect: decoder(mapping, codecs, handleLoss),
+    toConnect: decoder(mapping, codecs, (topic, problem) => {
+      handleLoss(problem);
+      report?.({ topic, problem });
+    }),
   };
 }
 
 function decoder<T extends SchemaType>(
   mapping: Mapping<T>,
   codecs: Codecs<T>,
-  onLoss: LossHandler,
+  onLoss: (topic: string, problem: string) => void,
 ): Converter['toConnect'] {
   const { read = (reader, bytes) => reader.read(bytes) } = mapping;
   const decoderOf = byIdentity((reader: Reader<T>) => {
-    const binding = mapping.bind(reader.format, onLoss);
+    let current = '';
+    const binding = mapping.bind(reader.format, (problem) => onLoss(current, problem));
     const schema = describable(binding.schema);
-    return (bytes: Buffer): SchemaAndValue => ({ schema, value: readPart(binding, read(reader, bytes), '') });
+    return (topic: string, bytes: Buffer): SchemaAndValue => {
+      current = topic;
+      return { schema, value: readPart(binding, read(reader, bytes), '') };
+    };
   });
-  return (_topic, bytes) =>
+  return (topic, bytes) =>
     bytes === null
       ? { value: null }
-      : translating(() => whenReady(codecs.reader(bytes), (reader) => decoderOf(reader)(bytes)));
+      : translating(() => whenReady(codecs.reader(bytes), (reader) => decoderOf(reader)(topic, bytes)));
 }
 
 function clientOf(config: RegistryConfig): SchemaRegistryClient {

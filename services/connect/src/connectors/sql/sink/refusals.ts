@@ -81,7 +81,8 @@ export class Refusals {
   async incomplete({ action, table, cells, record }: Row): Promise<void> {
     const gauge = action === 'update' || action === 'delete' ? 'unmatched_records' : 'incomplete_records';
     this.#context.gauge(gauge, ++this.#counts[gauge]);
-    if (action === 'update') return this.#warn('insert.mode=update skips records whose row is missing');
+    if (action === 'update')
+      return this.#reportGap('insert.mode=update skips records whose row is missing', `the table ${table.name}`);
     const absent = cells.filter(({ isUnchanged }) => isUnchanged);
     const result = absent.some(({ column }) => column?.isRequired) ? 'is skipped' : 'has null there';
     const message =
@@ -89,8 +90,7 @@ export class Refusals {
         ? `the table ${table.name} has no key, and lacks a row that its source has changed`
         : `a new row of ${table.name} lacks the unchanged large value of ${absent.map(({ name }) => name)}, ` +
           `and ${result}: set REPLICA IDENTITY FULL on the source table`;
-    this.#warn(message);
-    await this.#differs(record, gauge, message);
+    await this.#lacks(record, gauge, message);
   }
 
   /** Warns of a change event that is skipped or has no schema. */
@@ -100,15 +100,14 @@ export class Refusals {
     if (!isChangeEvent(value)) return;
     if (value.op === 't' && !config['truncate.enabled']) {
       const message = `the source of ${topic} was truncated, but its copy keeps its rows unless truncate.enabled=true`;
-      this.#warn(message);
-      await this.#differs(record, 'truncated', message);
+      await this.#lacks(record, 'truncated', message);
     } else if (valueSchema === undefined && config['lossy.conversions'] !== 'allow') {
       const message =
         `the change events of ${topic} have no schema, so decimals arrive as base64 text, and dates and times as ` +
         'numbers; lossy.conversions=allow accepts this';
       const text = 'Set value.converter.schemas.enable=true for the source and for this sink.';
       if (this.#isOfCopy(record)) await this.#differs(record, 'type', message, [{ kind: 'manual', text }]);
-      else this.#warn(message);
+      else this.#reportGap(message, `the topic ${topic}`, 'changed');
     }
   }
 
@@ -116,7 +115,21 @@ export class Refusals {
   async clearAccepted(): Promise<void> {
     const { config, warnings } = this.#context;
     if (config['lossy.conversions'] !== 'allow') return;
+    warnings?.clearGap('changed');
     for (const { id } of (await warnings?.list()) ?? []) if (/:\d+:type\b/.test(id)) await warnings?.clear(id);
+  }
+
+  /** The warning of a copy ends with its repair. Another table has a gap. */
+  async #lacks(record: SinkRecord, id: string, message: string): Promise<void> {
+    const { topic, partition, offset } = record.origin;
+    if (!this.#isOfCopy(record)) return this.#reportGap(message, `offset ${offset} of ${topic}-${partition}`);
+    this.#warn(message);
+    await this.#differs(record, id, message);
+  }
+
+  #reportGap(message: string, place: string, id = 'skipped-rows'): void {
+    this.#warn(message);
+    this.#context.warnings?.reportGap({ id, message, place });
   }
 
   async #differs(record: SinkRecord, id: string, message: string, steps: readonly RepairStep[] = []): Promise<void> {

@@ -15,7 +15,7 @@ import { partitionKey } from '../../../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../../../api/record.ts';
 import type { Repair } from '../../../api/repairs.ts';
 import type { RepairStep } from '../../../api/warnings.ts';
-import { lossHandler } from '../../../data/loss.ts';
+import { gapHandler, lossHandler } from '../../../data/loss.ts';
 import { TimeZone } from '../../../data/time-zone.ts';
 import { connectTimeoutMs } from '../../postgres/client.ts';
 import { openDatabase, warnOfUnusedParameters } from '../connection.ts';
@@ -81,9 +81,21 @@ class SqlSinkTask implements KeyedTask {
   constructor(context: KeyedContext<Config>) {
     this.#context = context;
     const { config, log } = context;
-    const [onLoss, warn] = [lossHandler(config['lossy.conversions'] ?? 'fail', log), lossHandler('warn', log)];
+    const changed = { id: 'changed', message: 'values were changed to fit their columns' };
+    const onLoss = gapHandler(config['lossy.conversions'] ?? 'fail', context, changed);
+    const [onRounded, warn] = [gapHandler('warn', context, changed), lossHandler('warn', log)];
     const [zone, formats] = [new TimeZone(config['db.timezone']), new ColumnFormats(config, warn)];
-    this.#scope = { config, log, zone, onLoss, warn, formats, refusedChanges: new Set(), localColumns: new Set() };
+    this.#scope = {
+      config,
+      log,
+      zone,
+      onLoss,
+      onRounded,
+      warn,
+      formats,
+      refusedChanges: new Set(),
+      localColumns: new Set(),
+    };
     this.#session = new Session(config, context.signal);
     this.#refusals = new Refusals(context, warn, (topic) => this.#isRepairing(topic));
     this.#rowsOf = rowMapper(config);

@@ -18,6 +18,8 @@ export interface SinkScope {
   readonly log: ClientLogger;
   readonly zone: TimeZone;
   readonly onLoss: LossHandler;
+  /** Receives the losses that are accepted unless `lossy.conversions` is set. */
+  readonly onRounded: LossHandler;
   /** Logs a recurring message at each power of ten. */
   readonly warn: (message: string) => void;
   readonly formats: ColumnFormats;
@@ -238,7 +240,7 @@ export class Tables {
   /** Sets the parameter of a cell, or returns the clause that widens its column. */
   #bind(table: string, cell: Cell, column: TableColumn, scope: Scope): string | undefined {
     if (cell.given === null || cell.isUnchanged) return undefined;
-    const { config, onLoss, warn, formats } = this.#scope;
+    const { config, onLoss, onRounded, warn, formats } = this.#scope;
     const place = (): string => `the column ${column.name} (${column.declared}) of ${table}`;
     // The two zeros are equal in SQL, so this is not a reason to stop.
     if (Object.is(cell.given, -0) && !this.#database.dialect.hasNegativeZero)
@@ -261,7 +263,8 @@ export class Tables {
     if (clause && config['auto.evolve'] && (!mayRound || this.#optional(table, clause))) return clause;
     const fix = clause && !config['auto.evolve'] ? 'set auto.evolve=true' : 'change the column or the value';
     const roundsByDefault = mayRound && mode === undefined;
-    if (roundsByDefault) warn(`the value for ${place()} ${problem}, and is rounded: ${fix}, or set lossy.conversions`);
+    if (roundsByDefault)
+      onRounded(`the value for ${place()} ${problem}, and is rounded: ${fix}, or set lossy.conversions`);
     else onLoss(`the value for ${place()} ${problem}: ${fix}`);
     cell.value = roundsByDefault ? inMicroseconds(value, cell.encoding!) : value;
     cell.isRounded = mayRound;
