@@ -104,7 +104,7 @@ describe.each(stores)('$name', ({ start, offsets, denied }) => {
     for (const [i, path] of (await fixture.server.paths('topics/prices')).entries())
       writeFileSync(join(directory, `${i}.parquet`), await fixture.server.read(path));
     const query = `SELECT round(sum(price)), count(DISTINCT filename) FROM read_parquet('${directory}/*', filename = true)`;
-    const script = 'import duckdb, sys; print(duckdb.sql(sys.argv[1]).fetchone())';
+    const script = 'import duckdb, sys; print(duckdb.sql(sys.argv[1]).fetchall()[0])';
     const { stdout, stderr } = await run(python, ['-c', script, query], { timeoutMs: 60_000 });
     expect(stdout.trim(), stderr).toBe('(3949.0, 2)');
     expect((await fixture.worker.worker.notes('prices').read()).warnings).toEqual([]);

@@ -88,6 +88,17 @@ it('stores the gap of a sink before its offset', async () => {
   expect(await shown(test, 'of-sink')).toMatchObject([{ message: 'lines are lost: a' }]);
 });
 
+it('only logs the gap of a sink if the worker can never store it', async () => {
+  const connector = sink({ config: {}, start: ({ warnings }) => ({ put: () => warnings?.reportGap(lost('a')) }) });
+  const impossible = { 'offset.storage.topic': 'impossible', 'offset.storage.replication.factor': '9' };
+  const test = await fixture.worker(connector, { 'group.id': 'impossible', ...impossible });
+  const config = await fixture.sinkOf('unstored', ['a']);
+  const task = await test.start(config);
+  await eventually(() => expect(test.logs()).toContain('gaps cannot be stored'));
+  await eventually(async () => expect(await offsetsOf(test, config)).toEqual([1]));
+  expect(task.statuses).toEqual([{ state: 'RUNNING' }]);
+});
+
 it('names the records that were deleted before a sink read them, but no transaction markers', async () => {
   const topic = 'expired';
   const { client } = fixture.cluster;

@@ -18,6 +18,7 @@ export class TaskGaps {
   /** Resolves when all gaps that were reported before the call are stored. After a failure, it always rejects. */
   readonly stored = coalesced(() => this.#store());
   readonly #scope: GapScope;
+  readonly #isOfSink: boolean;
   /** Whether a place was last reported or cleared, which makes repeated calls cheap. */
   readonly #recent = new Map<string, Map<string | undefined, boolean>>();
   #pending = new Map<string, GapChanges>();
@@ -26,7 +27,8 @@ export class TaskGaps {
   #logLinesLeft = 0;
   #nextMinuteAtMs = 0;
 
-  constructor(scope: GapScope) {
+  constructor(scope: GapScope, isOfSink: boolean) {
+    this.#isOfSink = isOfSink;
     this.#scope = scope;
   }
 
@@ -92,7 +94,7 @@ export class TaskGaps {
     try {
       // Each task has its own entries, because tasks on different workers would overwrite a shared one.
       for (const [id, changes] of pending)
-        await host.changeGaps(`gap:${id}${spec.task ? `:${spec.task}` : ''}`, changes);
+        await host.changeGaps(`gap:${id}${spec.task ? `:${spec.task}` : ''}`, changes, this.#isOfSink);
     } catch (error) {
       this.#failure = { error };
       control.fail(error);

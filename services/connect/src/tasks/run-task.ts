@@ -47,7 +47,7 @@ export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment
     const clock = taskClock(runtime, control.signal);
     const gauge = gaugeSetter(host);
     const parts = { spec, host, control, environment, secrets, log };
-    const gaps = new TaskGaps(parts);
+    const gaps = new TaskGaps(parts, plan.type === 'sink');
     const warnings = taskWarnings(parts, gaps);
     const { signal } = control;
     const scope: Omit<TaskScope, 'plan'> = {

@@ -14,6 +14,7 @@ import { Standstill } from './standstill.ts';
 import {
   counter,
   firstRetryMs,
+  isRetriable,
   type TaskEvent,
   type TaskFailure,
   type TaskHost,
@@ -184,7 +185,8 @@ export class Supervisor implements RunningTask {
         isCurrent
           ? notes.setWarning(id, warning).catch(ifForbidden(() => warning !== null && this.#isNewUnstored(id)))
           : refuse(),
-      changeGaps: (id, changes) => (isCurrent ? notes.changeGaps(id, changes).catch(ifForbidden(() => {})) : refuse()),
+      changeGaps: (id, changes, isOfSink) =>
+        isCurrent ? notes.changeGaps(id, changes).catch((error) => this.#onUnstoredGaps(error, isOfSink)) : refuse(),
       setPartitions: (topic, count, ifGrown) => (isCurrent ? notes.setPartitions(topic, count, ifGrown) : refuse()),
       deleteRequests: (requests) => (isCurrent ? notes.deleteRequests(requests) : refuse()),
     });
@@ -193,6 +195,12 @@ export class Supervisor implements RunningTask {
     this.#run = undefined;
     this.#probation?.cancel();
     return failure;
+  }
+
+  /** A sink needs the store of offsets for nothing else, so one that cannot work must not stop it. */
+  #onUnstoredGaps(err: unknown, isOfSink: boolean): void {
+    if (!(err instanceof TopicAuthorizationError) && (!isOfSink || isRetriable(err))) throw err;
+    if (this.#isNewUnstored('gap:')) this.#parts.log.error({ err }, 'gaps cannot be stored, and are only logged');
   }
 
   #isNewUnstored(id: string): boolean {

@@ -63,7 +63,7 @@ export interface TaskHost {
   writeOffsets(offsets: readonly StoredOffset[]): Promise<void>;
   readNotes(): ReturnType<Notes['read']>;
   setWarning(id: string, warning: Warning | null): Promise<boolean>;
-  changeGaps(id: string, changes: GapChanges): Promise<void>;
+  changeGaps(id: string, changes: GapChanges, isOfSink: boolean): Promise<void>;
   setPartitions(topic: string, count: number, ifGrown: Warning): Promise<boolean>;
   deleteRequests(requests: readonly StoredRequest[]): Promise<void>;
 }
