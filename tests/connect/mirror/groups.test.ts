@@ -63,6 +63,16 @@ it('needs an operator after a rehearsal, but not while a group runs that has mov
     expect(await state()).toEqual([950, 950]);
   }));
 
+it('warns of the offset of a group that the source has deleted, even if it was gone from both clusters', () =>
+  synced(async (mirror, state) => {
+    await mirror.source.admin().deleteGroups(['g']).orThrow();
+    expect(await state()).toEqual([900, 900, 'mirror:ahead:0']);
+    await mirror.target.admin().deleteGroups(['g']).orThrow();
+    expect(await state()).toEqual([Number.NaN, 900]);
+    await commit(mirror.target, 500n);
+    expect(await state()).toEqual([500, 900, 'mirror:ahead:0']);
+  }));
+
 it('warns if the copy has deleted what a group has not read', () =>
   synced(async (mirror, state) => {
     await mirror.target.admin().deleteRecords([{ ...place, beforeOffset: 910n }]);

@@ -69,7 +69,7 @@ class CheckpointTask {
   readonly #context: Context;
   readonly #syncs: OffsetSyncs;
   readonly #topic: string;
-  /** The source offsets that this task has yielded, by group and partition. */
+  /** The source offsets that this task has yielded, by group and partition. Like stored ones, they outlast a group. */
   readonly #yielded = new Map<string, Map<string, SourceFields>>();
 
   constructor(flow: Flow, context: Context) {
@@ -130,7 +130,6 @@ class CheckpointTask {
     }
     // A group that was deleted in the source may return there, and start from the beginning.
     const all = new Set([...groups, ...[...round.isRunning.keys()].filter(isSelected)]);
-    for (const group of this.#yielded.keys()) if (!all.has(group)) this.#yielded.delete(group);
     for (const group of all) {
       let checkpoints: Checkpoint[] = [];
       try {
