@@ -77,7 +77,7 @@ const faultsOf080: readonly Fault[] = [
   ],
   [
     'the records of a failed flush are committed',
-    336,
+    2884,
     /flush 'empties it first'[\s\S]*flush asks for a retry(?:(?!put receives|changes its)[\s\S])*VIOLATED: only processed records/,
   ],
   [

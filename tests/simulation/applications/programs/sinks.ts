@@ -1,6 +1,6 @@
 import type { TopicPartition } from '@naru/client';
 import type { SinkContext, SinkRecord, SinkTask } from '../../../../services/connect/src/index.ts';
-import type { Body } from '../callbacks.ts';
+import { type Body, change } from '../callbacks.ts';
 import { type Input, Inputs, isBelow } from '../model/inputs.ts';
 import type { Program } from '../program.ts';
 import { groupId } from '../stage.ts';
@@ -120,7 +120,7 @@ class Sink {
   ): Promise<void> {
     const { program } = this.#tasks;
     program.check(!life.isStopped, 'no record starts after the stop');
-    if (this.#tasks.mood === 'careless' && program.chance(0.1)) void program.act();
+    if (this.#tasks.mood === 'careless' && program.chance(0.25)) void program.act();
     const accepted: Input[] = [];
     for (const record of records) {
       await this.#tasks.work('sink');
@@ -130,11 +130,13 @@ class Sink {
       else this.#report(life, context, record, input);
     }
     this.#tasks.spoil('sink', records);
-    await this.#bodies.put([records], undefined, (isOk, how) => {
-      if (how === 'changes its argument' || how === 'overwrites its bytes') program.exercise('sink', 'ownership');
+    await this.#bodies.put([records], undefined, (isOk) => {
       if (isOk && buffer) buffer.push(...accepted);
       else if (isOk) this.#write(accepted);
     });
+    if (!program.reusesArguments) return;
+    program.exercise('sink', 'ownership');
+    change(records, true);
   }
 
   #receive({ origin, topic, key, keySchema, value, headers }: SinkRecord): Input {
