@@ -179,6 +179,11 @@ describe('the slot', () => {
     expect(await stage.failureOf(await capture(name))).toMatch(new RegExp(`cannot be read, because .*${reason}`));
     await capture(name, { 'snapshot.mode': 'when_needed' });
     expect(await summary(name, 3)).toBe('r1 r1 r2');
+    await stage.stopTasks();
+    await untilSlot(name, 'NOT active');
+    await captureAndStop(name);
+    const { warnings } = await stage.worker.worker.notes(name).read();
+    expect(warnings.map(({ id }) => id)).toContain('gap:unread-changes');
   });
 
   it('is not created for a table outside of the publication, or with a wrong password', async () => {

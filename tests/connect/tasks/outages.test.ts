@@ -26,7 +26,10 @@ it.each([RetriableError, Error])('skips nothing while a target fails with %o for
   if (Failure === RetriableError) expect(worker.logs().split('\n').length).toBeLessThan(40);
   isDown = false;
   await sim.runFor(minuteMs);
-  expect([task.status(), written]).toEqual([{ state: 'RUNNING' }, numbers(1_200)]);
+  // The standstill lasts until the next commit.
+  expect([{ ...task.status(), standstill: undefined }, written]).toEqual([{ state: 'RUNNING' }, numbers(1_200)]);
+  await sim.runFor(minuteMs);
+  expect(task.status()).toEqual({ state: 'RUNNING' });
 });
 
 it('writes each record of a source once although the brokers are down for hours', async () => {

@@ -43,6 +43,6 @@ export interface Warnings {
   reportGap(gap: Gap): void;
   /** Ends a gap of this task whose data has been read after all. Without `place`, it ends all gaps of the cause. */
   clearGap(id: string, place?: string): void;
-  /** Returns the stored warnings. */
+  /** Returns the stored warnings, except those of gaps. */
   list(): Promise<readonly Warning[]>;
 }

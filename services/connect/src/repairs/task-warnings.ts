@@ -45,6 +45,7 @@ export function taskWarnings({ host, secrets, log, spec, environment }: GapScope
     clear: (id) => set(id, null),
     reportGap: (gap) => gaps.report(gap),
     clearGap: (id, place) => gaps.clear(id, place),
-    list: () => turn.then(async () => (await host.readNotes()).warnings),
+    // A connector may clear all listed warnings that it does not know.
+    list: () => turn.then(async () => (await host.readNotes()).warnings.filter(({ id }) => !id.startsWith('gap:'))),
   };
 }
