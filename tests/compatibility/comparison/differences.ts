@@ -537,6 +537,29 @@ export const differences: readonly Difference[] = [
   {
     since: '0.9.0',
     kind: 'corrected result',
+    summary: '`batches()` and `poll` commit the start position of a new group.',
+    wrongBecause: 'Records that were written before the restart were never delivered.',
+    claims: [{ probe: 'consumers', key: /start: .*/, before: 'committed 0', after: 'committed 20' }],
+  },
+  {
+    since: '0.9.0',
+    kind: 'corrected result',
+    summary: 'An iterator that receives `throw` returns to the last automatic commit.',
+    wrongBecause: 'A failed Node stream committed the records in its buffer.',
+    claims: [{ probe: 'consumers', key: 'failed stream', before: /committed [1-9]\d*/, after: 'committed 0' }],
+  },
+  {
+    since: '0.9.0',
+    kind: 'corrected result',
+    summary: 'From the call of `client.close`, no consumer starts a record or writes a dead letter.',
+    wrongBecause: 'While a worker closed, healthy records became dead letters and were committed.',
+    claims: [
+      { probe: 'consumers', key: 'shutdown with a worker', before: 'committed dead letters', after: 'committed 0' },
+    ],
+  },
+  {
+    since: '0.9.0',
+    kind: 'corrected result',
     summary: 'What the callback of `send` or `commitAsync` throws after an error is an uncaught exception.',
     wrongBecause: 'A relay that ended in 0.7.0 continued without its records, committed them, and exited with 0.',
     claims: [{ probe: 'producers', key: /callback: (?:throws|rejects) .*/, before: 'continues', after: 'ends' }],

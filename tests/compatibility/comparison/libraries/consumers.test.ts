@@ -1,4 +1,6 @@
 // Generated sequences of a consumer's calls must deliver and commit what they did in the last release.
+import { Readable, Writable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
 import { pathToFileURL } from 'node:url';
 import type { Consumer } from '@naru/client';
 import fc from 'fast-check';
@@ -82,6 +84,9 @@ const committedBy = async (scene: ScriptedReading, run: Promise<void>) => {
   return `committed ${scene.committed ?? 0}`;
 };
 
+const idleStart = (scene: ScriptedReading, read: (consumer: Consumer) => Promise<unknown>) =>
+  committedBy(scene, read(scene.consumer({ autoOffsetReset: 'latest' })).then(fail));
+
 const corrected: Record<string, (scene: ScriptedReading) => Promise<string>> = {
   'failures: null': (scene) => committedBy(scene, scene.consumer().run({ deadLetter: null }, fail)),
   'failures: promise': (scene) => {
@@ -96,6 +101,21 @@ const corrected: Record<string, (scene: ScriptedReading) => Promise<string>> = {
       scene,
       scene.consumer().run({ deadLetter: async () => {} }, () => scene.sleep(2_000).then(fail)),
     ),
+  'start: batches': (scene) => idleStart(scene, (consumer) => consumer.batches().next()),
+  'start: poll': (scene) => idleStart(scene, (consumer) => consumer.poll(60_000)),
+  'failed stream': (scene) => {
+    const write = (_: unknown, __: unknown, done: (error: Error) => void) =>
+      void scene.sleep(100).then(() => done(new Error('failed')));
+    return committedBy(scene, pipeline(Readable.from(scene.consumer()), new Writable({ objectMode: true, write })));
+  },
+  'shutdown with a worker': (scene) => {
+    const run = scene.consumer().run({ deadLetter: async () => {} }, () => {
+      scene.client.worker({ groupId: 'jobs', topics: ['out'] }, fail).done.catch(() => {});
+      void scene.client.close();
+      fail();
+    });
+    return committedBy(scene, run).then((text) => text.replace(/[1-9]\d*/, 'dead letters'));
+  },
   'options: NaN': (scene) =>
     Promise.race([scene.consumer().run({ concurrency: Number.NaN }, fail), scene.sleep(9_000)]).then(() => 'idle'),
   'options: throw': async (scene) => {
