@@ -128,6 +128,27 @@ test.each(guarantees)("with 'latest' and %s, a first record that fails is read a
   expect(await world.read('out')).toEqual(['k=bad']);
 });
 
+test("with 'latest', a partition without a leader delays the start by seconds, and gets its position later", async () => {
+  const world = await World.start(['out'], 1, 3);
+  const { cluster, sim } = world;
+  await cluster.createTopic('in', 3, 1);
+  const offline = [0, 1, 2].find((partition) => cluster.leaderOf('in', partition) === 3);
+  cluster.crashBroker(3);
+  await sim.runFor(20_000);
+  const copying = () => topologyOf((stream) => stream.to('out', text), 'latest');
+  const first = world.launch(copying);
+  await sim.runFor(15_000);
+  expect(first.app.state).toBe('running');
+  await cluster.restartBroker(3);
+  await sim.runFor(15_000);
+  await sim.complete(first.app.close());
+  await world.write('in', { partition: offline, key: 'k', value: 'later' });
+  const { app } = await world.run(copying);
+  await sim.runFor(2_000);
+  await sim.complete(app.close());
+  expect(await world.read('out')).toEqual(['k=later']);
+});
+
 test.each(guarantees)('a flush may outlast the poll interval and a transaction, with %s', async (guarantee) => {
   const world = await World.start(['in', 'copy', 'out']);
   await world.write('in', ...Array.from({ length: 250 }, (_, i) => ({ partition: 0, key: `${i}`, value: '' })));

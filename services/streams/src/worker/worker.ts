@@ -23,6 +23,8 @@ const pollMs = 50;
 /** How long a revoked or closing task may wait for its promises. */
 const drainMs = { revoked: 2_000, closed: 5_000 };
 const retryMs = 100;
+/** A partition without a leader has no start position yet, and must not keep the instance from running. */
+const startWaitMs = 5_000;
 const leaveMs = 5_000;
 const woken = Symbol('woken');
 
@@ -42,6 +44,7 @@ export class Worker implements MembershipListener {
   #hosts: TaskAssignment['hosts'] = new Map();
   /** Undefined if the tasks have changed since the last report. */
   #reportedState: string | undefined;
+  #startsDueMs: number | undefined;
   /** True if the next poll must not block. */
   #hasWork = false;
   #wait: AbortController | undefined;
@@ -279,15 +282,19 @@ export class Worker implements MembershipListener {
     const { active, standby, running, open } = this.#tasks;
     for (const id of standby) if (open.get(id)?.restoration?.isCaughtUp) this.#membership.caughtUp(id);
     const isReady = this.#commits.isReady && !this.#membership.isRebalancing && running.length === active.size;
-    const state =
-      isReady && running.every(({ inputs }) => !inputs.some(({ needsStart }) => needsStart))
-        ? 'running'
-        : 'rebalancing';
+    const state = isReady && !this.#awaitsStartPositions() ? 'running' : 'rebalancing';
     const problems = this.#problems();
     const summary = [state, ...problems.map(({ reason }) => reason)].join();
     if (summary === this.#reportedState) return;
     this.#reportedState = summary;
     this.#context.onStatus({ state, active: [...active.keys()], standby: [...standby], hosts: this.#hosts, problems });
+  }
+
+  #awaitsStartPositions(): boolean {
+    const nowMs = this.#context.runtime.clock.monotonicMs();
+    const isMissing = this.#tasks.running.some(({ inputs }) => inputs.some(({ needsStart }) => needsStart));
+    this.#startsDueMs = isMissing ? (this.#startsDueMs ?? nowMs + startWaitMs) : undefined;
+    return nowMs < (this.#startsDueMs ?? nowMs);
   }
 
   #problems(): Problem[] {
