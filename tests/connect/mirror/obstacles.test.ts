@@ -32,7 +32,13 @@ describe.each([false, true])('with exactly-once delivery: %s', (isExactlyOnce) =
 
   const large = `x${randomBytes(5_000).toString('hex')}`;
   const records = [
-    ['no key', { key: null }, { 'cleanup.policy': 'compact' }, {}, { 'cleanup.policy': 'delete' }],
+    [
+      'no key',
+      { key: null },
+      { 'cleanup.policy': 'compact' },
+      { 'skip.keyless.enabled': 'false' },
+      { 'cleanup.policy': 'delete' },
+    ],
     [
       'an old timestamp',
       { timestamp: 1 },
@@ -113,7 +119,7 @@ describe.each([false, true])('with exactly-once delivery: %s', (isExactlyOnce) =
     run(async (mirror) => {
       await mirror.source.producer().send({ topic: 'bad', value: 'x' });
       await set(mirror.source, 'bad', { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': 1e9 });
-      await mirror.start('records', { 'skip.keyless.enabled': 'true' });
+      await mirror.start('records');
       const gap = expect.stringMatching(/skipped.*without a key: bad-0 at offset 1$/);
       expect(await state(mirror)).toEqual(['a', 'a', gap]);
       await set(mirror.source, 'bad', { 'cleanup.policy': 'delete' });

@@ -31,7 +31,7 @@ export const sourceSettings = {
   },
   'skip.keyless.enabled': {
     type: 'boolean',
-    default: false,
+    default: true,
     doc: 'Whether records without a key are skipped and reported if their topic is compacted. Otherwise their partition waits.',
   },
 } as const satisfies PluginSettings;

@@ -38,7 +38,7 @@ export class TargetLimits {
 
   refusalOf(record: ConsumerRecord, nowMs: number): Refusal | undefined {
     if (this.#needsKey && record.key === null) {
-      const remedy = `set skip.keyless.enabled=true; or to keep the record, which cleanup.policy forbids, ${onCopy}`;
+      const remedy = `to keep the record, which cleanup.policy forbids, ${onCopy}`;
       return { cause: 'no-key', reason: 'a compacted topic accepts no record without a key', remedy };
     }
     const aheadMs = record.timestamp - nowMs;
