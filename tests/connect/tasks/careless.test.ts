@@ -125,13 +125,15 @@ it('repeats put with the original content in the same objects', async () => {
 });
 
 describe('after a transient failure of flush', () => {
+  const again = { 'flush.keeps.records': 'false' };
   it.each([
-    ['has emptied its buffer', 1, {}, 1],
-    ['has emptied its buffer', 9, {}, 1],
-    ['keeps its buffer', 3, {}, 1],
-    ['keeps its buffer', 9, {}, 2],
-    ['keeps its buffer', 9, { 'flush.keeps.records': 'true' }, 1],
-    ['fails once after each start', 0, {}, 2],
+    ['has emptied its buffer', 1, again, 1],
+    ['has emptied its buffer', 9, again, 1],
+    ['keeps its buffer', 3, again, 1],
+    ['keeps its buffer', 9, again, 2],
+    ['keeps its buffer', 9, {}, 1],
+    ['fails once after each start', 0, again, 2],
+    ['fails once after each start', 0, {}, 1],
   ])('a sink that %s loses nothing in %i failures with %o', async (habit, failures, settings, copies) => {
     const written: unknown[] = [];
     let left = failures;

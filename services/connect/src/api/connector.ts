@@ -103,8 +103,8 @@ export interface SinkTask {
   /**
    * For tasks that buffer. Called before each commit. It either makes all records durable and returns nothing, or
    * returns the next offset to read for each partition that may be committed. An offset beyond the delivered records
-   * is lowered to their end. After a `RetriableError`, the records since the last commit are delivered again, unless
-   * the connector has `flush.keeps.records=true`.
+   * is lowered to their end. After a `RetriableError`, it is called again and must still have its records. With
+   * `flush.keeps.records=false`, the records since the last commit are delivered again instead.
    */
   flush?(): Awaitable<void> | Awaitable<readonly TopicOffset[] | undefined>;
   /** Called about once per second while no records arrive, for example to close a file on time. */

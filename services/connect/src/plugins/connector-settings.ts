@@ -67,8 +67,7 @@ export const sinkSettings = {
   'topics.regex': { type: 'string', default: '', doc: 'Regular expression for the whole names of the topics to read' },
   'flush.keeps.records': {
     type: 'boolean',
-    default: false,
-    doc: 'Whether the sink keeps its records if flush fails transiently. Otherwise they are delivered again',
+    doc: 'If false, the records of a failed flush are delivered again. Otherwise only flush is repeated, with a warning if this is not set',
   },
   'standstill.hold.timeout.ms': {
     type: 'long',

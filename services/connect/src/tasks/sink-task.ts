@@ -488,7 +488,7 @@ class SinkRun {
     const { plan, log } = this.#scope;
     const [partitions, { uncommitted }] = [this.#consumer.assignment(), this.#offsets];
     if (Number.isInteger(Math.log2(this.#failedFlushes || 1)))
-      log.warn({}, 'delivering the records of a failed flush again; set flush.keeps.records=true if the sink has them');
+      log.warn({}, 'delivering the records of a failed flush again');
     await this.#close(partitions, false);
     for (const one of uncommitted.length > 0 ? await this.#consumer.committed(uncommitted) : []) {
       if (one.offset === undefined) this.#consumer.seekToBeginning([one]);
@@ -502,13 +502,17 @@ class SinkRun {
 
   /** Returns the offsets that the sink has made durable. */
   async #flush(): Promise<TopicOffset[]> {
-    const { plan, spec, host } = this.#scope;
+    const { plan, spec, host, log } = this.#scope;
     const startMs = this.#nowMs();
     let flushed: unknown;
     try {
       flushed = await this.#task.flush?.();
     } catch (error) {
-      this.#isInDoubt = !plan.sink['flush.keeps.records'];
+      const keepsRecords = plan.sink['flush.keeps.records'];
+      this.#isInDoubt = keepsRecords === false;
+      // Delivering the records again by default would make a sink that has kept them write duplicates.
+      if (keepsRecords === undefined && this.#failedFlushes === 0 && isRetriable(error))
+        log.warn({}, 'flush is repeated; if the sink has dropped its records, set flush.keeps.records=false');
       throw error;
     }
     if (this.#isInDoubt) return [];

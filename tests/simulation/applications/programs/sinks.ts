@@ -29,7 +29,8 @@ export async function sinkProgram(program: Program): Promise<void> {
       'errors.deadletterqueue.topic.name': 'dead',
       'errors.deadletterqueue.context.headers.enable': 'true',
     }),
-    ...(sink.flush === 'keeps it until it is written' && program.some({ 'flush.keeps.records': 'true' })),
+    // The manual requires this setting for a sink that drops its records.
+    ...program.some({ 'flush.keeps.records': 'false' }, sink.flush === 'keeps it until it is written' ? 0.5 : 1),
     ...pipelines.config,
   };
   await tasks.configure({}, config, (life) => ({
