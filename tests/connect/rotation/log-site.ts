@@ -23,7 +23,7 @@ export interface Layout {
 }
 
 export const header = 'number,text';
-const neighbours = ['app.log.lock', 'app-error.log', 'app-error.log.1', 'app.log.swp', 'app2.log'];
+const neighbours = ['app.log.lock', 'app-error.log', 'app-error.log.1', 'app.log.swp', 'app-2.log'];
 
 /** A directory with a log, its writer, and a logrotate that has its own configuration and state. */
 export class LogSite {

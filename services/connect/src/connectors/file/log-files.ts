@@ -139,7 +139,7 @@ export class LogFiles {
   #reportLosses(survey: Survey, wasAway: boolean): void {
     const { ledger } = this;
     const isAnyOlderLeft = ledger.rotated.some((entry) => {
-      const match = survey.matches.get(entry);
+      const match = survey.ownMatchOf(entry);
       return match !== undefined && !match.isAmbiguous;
     });
     for (const entry of [...ledger.rotated, ledger.log]) {
@@ -153,7 +153,8 @@ export class LogFiles {
       if (match?.isAmbiguous && !isAnyOlderLeft && (wasAway || !isOpen)) {
         // Rotation deletes the oldest files first, and renaming keeps the inode.
         const isOtherFile = match.file.format === 'plain' && !isInPlace && !hasIdentityOf(entry, match.file.stats);
-        isLost = isOtherFile || (isLog && ledger.rotated.length > 0);
+        isLost =
+          isOtherFile || (isLog && ledger.rotated.some((one) => !survey.matches.has(one) && one.offset !== undefined));
       }
       if (!isLost) continue;
       const cause = isInPlace || (entry.ino === 0 && survey.log) ? fileGaps.overwritten : fileGaps.missing;

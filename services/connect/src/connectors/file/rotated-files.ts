@@ -95,14 +95,12 @@ function commonStart([first = '', ...others]: readonly string[]): string {
   return start;
 }
 
-/** Recognizes `app.log.1`, `app.log-20300131`, `app-2030-01-31.log` and `app.1.log` as relatives of `app.log`. */
+/** Recognizes `app.log.1`, `app.log-20300131`, `app-2030-01-31.log`, `app.1.log` and `app.log.bak`. */
 function kinshipOf(name: string, log: string): 'certain' | 'doubtful' | undefined {
-  if (name === log) return 'doubtful';
   if (name.startsWith(log) && numbering.test(name.slice(log.length))) return 'certain';
-  if (name === `${log}.old`) return 'doubtful';
   const { name: stem, ext } = parse(log);
   const infix = name.slice(stem.length).replace(ext, '');
-  if (!name.startsWith(stem) || !numbering.test(infix)) return undefined;
+  if (!name.startsWith(stem) || !numbering.test(infix)) return name.startsWith(log) ? 'doubtful' : undefined;
   return date.test(infix) && name.includes(ext) ? 'certain' : 'doubtful';
 }
 

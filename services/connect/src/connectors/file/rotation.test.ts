@@ -13,10 +13,11 @@ import { birthOf } from './rotated-files.ts';
 let directory: string;
 let offset: SourceFields | undefined;
 let gaps: string[];
+let onPoll: (() => unknown) | undefined;
 
 beforeEach(() => {
   directory = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'naru-files-')));
-  [offset, gaps] = [undefined, []];
+  [offset, gaps, onPoll] = [undefined, [], undefined];
   return () => fs.rmSync(directory, { recursive: true });
 });
 
@@ -48,6 +49,7 @@ async function run(...changes: (number | (() => void))[]): Promise<unknown[]> {
   try {
     for await (const poll of FileStreamSource.read(context as never))
       for (const item of poll as SourceRecord[]) {
+        onPoll?.();
         offset = item.offset;
         if (item.value !== undefined) values.push(item.value);
       }
@@ -97,6 +99,23 @@ it('reads files such as app.1.log once the log has become one of them', async ()
   append('app.1.log', 'two\n');
   append('app.log', 'three\n');
   expect(await run()).toEqual(['two', 'three']);
+});
+
+it('finds its file under a name without a number', async () => {
+  append('app.log', 'one\n');
+  await run();
+  append('app.log', 'two\n');
+  rename('app.log', 'app.log.previous');
+  append('app.log', 'three\n');
+  expect(await run()).toEqual(['two', 'three']);
+  expect(gaps).toEqual([]);
+});
+
+it('reads the new file while the old one never stops growing', async () => {
+  append('app.log', 'one\n');
+  let late = 0;
+  onPoll = () => late++ < 100 && fs.existsSync(at('app.log.1')) && append('app.log.1', 'late\n');
+  expect((await run(rotate('two\n', 'new\n'))).slice(0, 3)).toEqual(['one', 'two', 'new']);
 });
 
 it('does not read a backup of the log', async () => {

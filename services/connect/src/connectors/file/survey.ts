@@ -57,6 +57,12 @@ export class Survey {
     return [...this.#unclaimed].filter((file) => this.#isNew(file) && (!file.isDoubtful || shapes.has(file.shape)));
   }
 
+  /** Returns undefined for a mere neighbour, which says nothing about the rotations of the log. */
+  ownMatchOf(entry: Entry): Match | undefined {
+    const match = this.matches.get(entry);
+    return match?.file.isDoubtful && entry.offset === undefined ? undefined : match;
+  }
+
   async run(): Promise<void> {
     const { log, rotated } = this.#ledger;
     for (const entry of rotated) await this.#matchInode(entry);
@@ -142,7 +148,10 @@ export class Survey {
   /** Compression keeps the time of modification, so a complete file need not be read to be recognized. */
   async #matchTime(entry: Entry): Promise<void> {
     const file = [...this.#unclaimed].find(
-      ({ stats, format }) => stats.mtimeMs === entry.mtimeMs && (format !== 'plain' || entry.offset === undefined),
+      ({ stats, format, shape }) =>
+        stats.mtimeMs === entry.mtimeMs &&
+        shape === shapeOf(entry.path) &&
+        (format !== 'plain' || entry.offset === undefined),
     );
     if (file === undefined || file === this.log) return;
     const { offset } = entry;
@@ -205,7 +214,7 @@ export class Survey {
   /** A short beginning can be a header, so such an entry takes only a file whose place in the order is right. */
   #candidatesOf(entry: Entry): RotatedFile[] {
     const placesOf = (entries: readonly Entry[]): number[] =>
-      entries.flatMap((one) => (this.matches.has(one) ? [this.files.indexOf(this.matches.get(one)!.file)] : []));
+      entries.flatMap((one) => this.ownMatchOf(one) ?? []).map(({ file }) => this.files.indexOf(file));
     const index = this.#entries.indexOf(entry);
     const isShort = positionOf(entry) <= headBytes;
     const after = isShort ? Math.max(-1, ...placesOf(this.#entries.slice(0, index))) : -1;
