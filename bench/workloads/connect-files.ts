@@ -99,12 +99,14 @@ async function measureIdle(
 ): Promise<Figure[]> {
   await using resources = new AsyncDisposableStack();
   const workers = await setup.start(resources);
-  for (const [index, worker] of workers.entries()) {
-    const topic = `idle-${records}-${index}`;
-    await createTopic(setup.client, { name: topic, partitions: 1 });
-    for (const [i, config] of configs.entries()) await worker.putConnector(`${topic}-${i}`, { ...config, topic });
-    await worker.until('the files are read', async () => (await recordsOf(setup.client, topic)) >= records);
-  }
+  await Promise.all(
+    workers.map(async (worker, index) => {
+      const topic = `idle-${records}-${index}`;
+      await createTopic(setup.client, { name: topic, partitions: 1 });
+      for (const [i, config] of configs.entries()) await worker.putConnector(`${topic}-${i}`, { ...config, topic });
+      await worker.until('the files are read', async () => (await recordsOf(setup.client, topic)) >= records);
+    }),
+  );
   // Offsets are committed, and files count as complete.
   await delay(15_000);
   const results = await Promise.all(
