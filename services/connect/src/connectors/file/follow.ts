@@ -10,7 +10,15 @@ import { decodeLedger, type Entry, encodeLedger, rotatedMax } from './ledger.ts'
 import type { Line, TextConfig } from './lines.ts';
 import { LogFiles, placeOf } from './log-files.ts';
 import { birthOf } from './rotated-files.ts';
-import { checkOffset, headBytes, type LineFile, unlessMissing, versionOf } from './text-file.ts';
+import {
+  checkOffset,
+  digestOf,
+  type FileOffset,
+  headBytes,
+  type LineFile,
+  unlessMissing,
+  versionOf,
+} from './text-file.ts';
 
 export const rotationSettings = {
   'rotate.wait.ms': {
@@ -30,6 +38,8 @@ export const rotationSettings = {
     doc: 'A last line without a line break is read when its file is rotated and has not changed for this time.',
   },
 } as const satisfies PluginSettings;
+
+const start: FileOffset = { position: 0, __head: digestOf(Buffer.alloc(0)), __crc: 0 };
 
 const pollMs = 200;
 /** A task that is behind looks for a rotation at this interval. */
@@ -208,10 +218,7 @@ class Follower {
   #chunkOf(entry: Entry, file: LineFile, lines: readonly Line[]): Chunk {
     entry.mtimeMs = file.modifiedMs ?? entry.mtimeMs;
     const ledger = encodeLedger(this.#files.ledger, entry, this.#path);
-    const offsetAt = (line: Line): SourceFields => {
-      const { position, __head = '', __crc = 0 } = file.offsetAt(line);
-      return { position, __head, __crc, __files: ledger };
-    };
+    const offsetAt = (line: Line): SourceFields => withLedger(file.offsetAt(line), ledger);
     const last = lines.at(-1) as Line;
     entry.offset = file.offsetAt(last);
     this.#yielded = offsetAt(last);
@@ -224,10 +231,17 @@ class Follower {
     const { ledger } = this.#files;
     const started = [...ledger.rotated, ledger.log].filter(({ file, offset }) => file && offset?.position);
     const current = started.at(-1) ?? ledger.log;
-    const offset: SourceFields = { ...current.offset, __files: encodeLedger(ledger, current, this.#path) };
+    const offset = withLedger(current.offset as FileOffset, encodeLedger(ledger, current, this.#path));
     this.#mayDiffer = false;
     if (offset.__files === this.#yielded?.__files && offset.position === this.#yielded?.position) return;
     this.#yielded = offset;
     yield { offset };
   }
+}
+
+/** The worker copies the offset of each record, which takes ten times as long once it has seen several shapes. */
+function withLedger(offset: FileOffset, __files: string): SourceFields {
+  const { position, __head, __crc } = offset.position === 0 ? start : offset;
+  if (__head === undefined || __crc === undefined) return { ...offset, __files };
+  return { position, __head, __crc, __files };
 }
