@@ -9,22 +9,22 @@ type Fault = readonly [fault: string, firstSeed: number, RegExp];
 const faultsOf070: readonly Fault[] = [
   [
     'run commits records with 64-bit keys that no handler has seen',
-    405,
+    499,
     /serialize a BigInt[\s\S]*VIOLATED: only processed records are committed(?!.*wasDelivered)/,
   ],
   [
     'sendMany succeeds without storing a reused array',
-    180,
+    208,
     /VIOLATED: a successful send is stored.*sequence: 'calls'.*position: \{\}/,
   ],
   [
     'a reused Buffer is stored with later content',
-    120,
+    104,
     /^(?![\s\S]*overwrites its bytes)[\s\S]*VIOLATED: a record has the content of its call.*b'#+'/,
   ],
   [
     'an error of a partitioner is unhandled, and its send never settles',
-    2550,
+    2405,
     /VIOLATED: no error is left unhandled.*partitioner has failed[\s\S]*VIOLATED: every call settles/,
   ],
 ];
@@ -47,17 +47,17 @@ const faultsOf080: readonly Fault[] = [
   ["a pipe into a producer's stream holds the event loop", 65, /VIOLATED: quick functions share the event loop/],
   [
     'what a send callback throws after an error is only logged',
-    150,
+    221,
     /VIOLATED: what a callback throws after an error is uncaught.*send callback gives up/,
   ],
   [
     'what a commit callback throws after an error is only logged',
-    14,
+    550,
     /VIOLATED: what a callback throws after an error is uncaught.*commit callback gives up/,
   ],
   [
     'a write that an abort has rejected is stored',
-    200,
+    156,
     /StreamWriter.write of \S+ fails with Error: aborted[\s\S]*VIOLATED: a failed record is absent/,
   ],
   [
@@ -72,7 +72,7 @@ const faultsOf080: readonly Fault[] = [
   ],
   [
     'a repeated put gets what the failed call has left',
-    11,
+    960,
     /^(?![\s\S]*changes the arguments)[\s\S]*flush undefined[\s\S]*the sink changes its argument[\s\S]*VIOLATED: only processed records/,
   ],
   [
@@ -95,7 +95,7 @@ const faultsOf080: readonly Fault[] = [
 describe.each([
   { release: releases['0.7.0'], faults: faultsOf070 },
   { release: releases['0.8.0'], faults: faultsOf080 },
-])('generated applications find the faults of the SDK of $release.version', ({ release, faults }) => {
+])('generated applications find the faults of $release.version', ({ release, faults }) => {
   test.skipIf(!isInHistory(release)).each(faults)('%s', { timeout: 300_000 }, async (_, firstSeed, pattern) => {
     const released = await loadSdk(checkOutRelease(release));
     // The first seed only saves time. If the broker or the generator changes its program, others of its kind follow.

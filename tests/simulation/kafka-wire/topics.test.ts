@@ -50,6 +50,7 @@ describe('automatic topic creation', () => {
     expect(await fenced(true)).toEqual([]);
     expect((await call(apis.metadata, 12, requested('new'), peer)).topics[0]?.partitions).toEqual([]);
     await cluster.restartBroker(3);
+    await cluster.sim.runUntil(() => cluster.brokers.every(({ publisher }) => publisher.image.brokers.has(3)));
     expect((await call(apis.metadata, 12, requested('new'), peer)).topics[0]?.partitions).toHaveLength(1);
   });
 });

@@ -1,3 +1,4 @@
+import type { ConsumerRecord } from '@naru/client';
 import { copyOfContent } from '@naru/client/internal';
 import { type Awaitable, isPromise, withBoth } from '../awaitable.ts';
 import { ownHeaders, type StreamRecord } from '../record.ts';
@@ -25,7 +26,9 @@ const textOrBytes: AsyncSerializer<never> = { serialize: (value: Uint8Array | st
 const bytes: AsyncDeserializer<never> = { deserialize: (read) => read as never };
 
 /** Returns a copy of the content, as a consumer would read it. */
-export const asRead = (record: ProducedRecord) => copyOfContent(record as Parameters<typeof copyOfContent>[0]);
+export function asRead(record: ProducedRecord): Pick<ConsumerRecord, 'key' | 'value' | 'headers'> {
+  return copyOfContent(record as Parameters<typeof copyOfContent>[0]);
+}
 
 /** An input topic of the topology under test. */
 export class TestInputTopic<K, V> {
