@@ -29,17 +29,21 @@ export async function compareBeforeMove(
   group: string,
   options: ClusterOptions,
 ): Promise<string> {
-  await using check = new MoveCheck(source, target, group, options);
-  await checkTwoClusters(check.from, check.to, options.prefix);
-  const patience = new Patience(options);
-  let verdicts: Verdict[];
-  do verdicts = await check.run();
-  while (verdicts.some(([kind]) => kind === 'difference') && (await patience.pause()));
-  for (const [kind, text] of verdicts) options.findings[kind](`group ${group}${text}`);
-  return `group: ${group}, partitions: ${check.partitionCount}`;
+  const check = new MoveCheck(source, target, group, options);
+  try {
+    await checkTwoClusters(check.from, check.to, options.prefix);
+    const patience = new Patience(options);
+    let verdicts: Verdict[];
+    do verdicts = await check.run();
+    while (verdicts.some(([kind]) => kind === 'difference') && (await patience.pause()));
+    for (const [kind, text] of verdicts) options.findings[kind](`group ${group}${text}`);
+    return `group: ${group}, partitions: ${check.partitionCount}`;
+  } finally {
+    await check.close();
+  }
 }
 
-class MoveCheck implements AsyncDisposable {
+class MoveCheck {
   readonly from: Admin;
   readonly to: Admin;
   partitionCount = 0;
@@ -56,7 +60,7 @@ class MoveCheck implements AsyncDisposable {
     this.#options = options;
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  async close(): Promise<void> {
     await Promise.all([this.from, this.to, ...this.#readers].map((one) => one.close()));
   }
 
