@@ -33,8 +33,7 @@ export class YieldedPositions {
     }
     if (isSame(noted.offset, offset)) return false;
     noted.before = noted.offset;
-    // A spread takes ten times as long once it has seen the offsets of several connectors.
-    noted.offset = offset && Object.assign({}, offset);
+    noted.offset = offset && { ...offset };
     return true;
   }
 
