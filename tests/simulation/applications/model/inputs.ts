@@ -26,6 +26,8 @@ export interface Input {
   wasDelivered?: boolean;
   /** The application has processed the record, or has chosen to pass it. */
   isDone?: boolean;
+  /** The record was done behind an open one when its run ended, so the next run must finish it again. */
+  isRepeated?: boolean;
   /** The application has chosen to pass the record without a result. */
   isSkipped?: boolean;
   /** The application's own code has failed for the record, which justifies a dead letter. */
@@ -123,9 +125,18 @@ export class Inputs {
     this.#program.check(passed === undefined, 'only processed records are committed', offsets, passed);
   }
 
+  /** A new run reads each partition from its first unfinished record. */
+  beginRun(): void {
+    const unfinished = new Set<number>();
+    for (const input of this.all) {
+      input.isRepeated ||= input.isDone === true && unfinished.has(input.partition);
+      if (!input.isDone || input.isRepeated) unfinished.add(input.partition);
+    }
+  }
+
   checkAllCommitted(offsets: readonly number[]): void {
     const next = this.all.filter(({ partition, offset }) => offset === offsets[partition]);
-    const missed = next.find(({ isDone, isSkipped, hasFailed }) => isDone && !isSkipped && !hasFailed);
+    const missed = next.find((input) => input.isDone && !(input.isSkipped || input.hasFailed || input.isRepeated));
     this.#program.check(missed === undefined, 'close commits the processed records', offsets, missed);
   }
 

@@ -90,6 +90,7 @@ export class Handler {
       for (const input of inputs) {
         input.wasChanged ||= hasChanged;
         if (signal !== undefined && (this.completesRecords || !isOk)) input[isOk ? 'isDone' : 'hasFailed'] = true;
+        if (isOk) input.isRepeated = false;
       }
     };
     const end = (): undefined => {

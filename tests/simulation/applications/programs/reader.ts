@@ -145,6 +145,7 @@ export class Reader {
     const options = this.#runOptions();
     const deadLetter = program.pick([undefined, null as never, 'dead', deadLetterFunction(program, inputs)]);
     inputs.passesFailures ||= deadLetter === 'dead';
+    this.#inputs.beginRun();
     await this.#consumer.run({ ...options, deadLetter }, (record, { signal }) => {
       const input = inputs.receive('a handler', record);
       inputs.checkOrder(input, options.orderBy ?? 'partition');
