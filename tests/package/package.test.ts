@@ -69,7 +69,8 @@ describe('the tarball of @naru/client in an empty project', () => {
       .map((name) => join(root, 'node_modules', name));
     let bytes = 0;
     for (const folder of [client, ...natives.filter((path) => existsSync(path))])
-      for (const file of await readdir(folder, { recursive: true })) bytes += (await stat(join(folder, file))).size;
+      for (const entry of await readdir(folder, { recursive: true, withFileTypes: true }))
+        if (entry.isFile()) bytes += (await stat(join(entry.parentPath, entry.name))).size;
     expect(bytes).toBeLessThan(8e6);
   });
 
