@@ -46,6 +46,7 @@
       loop: "{{ dict(ansible_play_hosts | zip(broker_ranks)) | dict2items | sort(attribute='value') }}"
       loop_control:
         label: "{{ item.key }}: {{ hostvars[item.key].broker_plan }}"
+      when: hostvars[item.key].broker_plan != postponed_action | default('')
       changed_when: false
       vars:
         broker_ranks: "{{ ansible_play_hosts | map('extract', hostvars, 'broker_rank') }}"

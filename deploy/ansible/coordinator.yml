@@ -52,6 +52,7 @@
       loop: "{{ dict(ansible_play_hosts | zip(coordinator_ranks)) | dict2items | sort(attribute='value') }}"
       loop_control:
         label: "{{ item.key }}: {{ hostvars[item.key].coordinator_plan }}"
+      when: hostvars[item.key].coordinator_plan != postponed_action | default('')
       changed_when: false
       vars:
         coordinator_ranks: "{{ ansible_play_hosts | map('extract', hostvars, 'coordinator_rank') }}"

@@ -16,7 +16,7 @@
 - name: Restore an empty coordinator from the others
   ansible.builtin.include_tasks: replace.yml
   when:
-    - coordinator_meta.stdout == ''
+    - coordinator_meta.stdout == '' or coordinator_rejoins | default(false) | bool
     - coordinators_with_data | length > 0
     - not coordinators_are_new | bool
 
