@@ -46,6 +46,11 @@ export class Cluster {
     return ['--bootstrap-server', servers, ...(access === 'secure' ? ['--command-config', settings] : [])];
   }
 
+  /** Changes the inventory of all later runs. */
+  edit(change: (inventory: string) => string): void {
+    this.#inventory = change(this.#inventory);
+  }
+
   addGroup(group: string, hosts: readonly Host[]): void {
     this.#inventory += `[${group}]\n${hosts.map(({ name }) => `${name}\n`).join('')}`;
   }

@@ -28,18 +28,25 @@ export const parts: readonly Part[] = (['oldest', 'newest'] as const).flatMap((a
       name: `upgrade${suffix}`,
       async run(results, form) {
         if (form === 'short') return;
-        await inFreshHosts(results, age, (cluster, { version }) => upgrade(cluster, version, results), earlier.version);
+        const options = { version: earlier.version };
+        await inFreshHosts(results, age, (cluster, { version }) => upgrade(cluster, version, results), options);
       },
     },
   ];
 });
 
-/** `version` is the release that the cluster runs first. The default is the version in the manual's inventory. */
-async function inFreshHosts(
+export interface HostOptions {
+  /** The release that the cluster runs first. The default is the version in the manual's inventory. */
+  readonly version?: string;
+  /** The number of names that resolve. The cluster has the first three, and a scenario can start further hosts. */
+  readonly size?: number;
+}
+
+export async function inFreshHosts(
   results: Results,
   age: Age,
   scenario: (cluster: Cluster, releases: Releases) => Promise<void>,
-  version?: string,
+  { version, size = 3 }: HostOptions = {},
 ): Promise<void> {
   let image: string;
   let ansible: Ansible;
@@ -60,7 +67,7 @@ async function inFreshHosts(
   }
   const world = await World.open();
   try {
-    const site = await openSite(world, image, 3);
+    const site = await openSite(world, image, size);
     const release = { naru_releases: releases.folder, ...(version === undefined ? {} : { naru_version: version }) };
     await scenario(new Cluster(site, new Playbooks(site, ansible), release, results), releases);
   } finally {

@@ -39,19 +39,25 @@ export async function buildReleases(wantsEarlier: boolean): Promise<Releases> {
   mkdirSync(folder, { recursive: true });
   const { version } = JSON.parse(readFileSync(join(project, 'package.json'), 'utf8')) as { version: string };
   const argv = ['scripts/release/main.ts', '--target', `linux-${process.arch}`, '--output', folder];
-  const built = await run(process.execPath, argv, { cwd: project, timeoutMs });
-  if (built.status !== 0) throw new Error(`npm run release: ${lastLine(built.stderr || built.stdout)}`);
+  if (!process.env.NARU_DEPLOY_KEEP_RELEASE || !existsSync(archiveOf(folder, version))) {
+    const built = await run(process.execPath, argv, { cwd: project, timeoutMs });
+    if (built.status !== 0) throw new Error(`npm run release: ${lastLine(built.stderr || built.stdout)}`);
+  }
   const earlierUnavailable = wantsEarlier ? await buildEarlier(folder) : undefined;
   writeFileSync(join(folder, 'SHA256SUMS'), checksums(folder));
   return { folder, version, earlierUnavailable };
 }
 
 export async function buildEarlier(folder: string): Promise<string | undefined> {
-  const archive = join(folder, `naru-${earlier.version}-linux-${process.arch}.tar.gz`);
+  const archive = archiveOf(folder, earlier.version);
   if (existsSync(archive)) return undefined;
   const argv = ['-c', packEarlier, project, earlier.commit, join(folder, `naru-${earlier.version}`), archive];
   const { status, stdout, stderr } = await run('sh', argv, { timeoutMs });
   return status === 0 ? undefined : lastLine(stderr || stdout);
+}
+
+function archiveOf(folder: string, version: string): string {
+  return join(folder, `naru-${version}-linux-${process.arch}.tar.gz`);
 }
 
 function checksums(folder: string): string {
