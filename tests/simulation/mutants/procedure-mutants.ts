@@ -36,6 +36,14 @@ export const procedureMutants: readonly Mutant[] = [
     test: `${broker}controller/core/log-comparison.test.ts`,
   },
   {
+    name: 'trust-any-former-directory',
+    file: `${broker}metadata/metadata-image.ts`,
+    line: 'return used?.directoryId === current.directoryId;',
+    wrong: 'return used !== undefined;',
+    guard: 'row 122: R7',
+    test: 'tests/simulation/replication/returning-directory.test.ts',
+  },
+  {
     ...ofScenarios,
     name: 'forget-former-memberships',
     file: election,

@@ -174,6 +174,14 @@ export function topicById(image: MetadataImage, topicId: string): TopicImage | u
   return name === undefined ? undefined : image.topics.get(name);
 }
 
+/** Whether the broker of this member has last registered with the data directory that it had as that member. */
+export function hasDirectoryOf({ directories }: MetadataImage, { brokerId, brokerEpoch }: Member): boolean {
+  const current = directories.get(brokerId);
+  if (current === undefined) return false;
+  const used = [...(current.former ?? []), current].findLast(({ since }) => since <= brokerEpoch);
+  return used?.directoryId === current.directoryId;
+}
+
 /** Whether this incarnation is registered. */
 export function isAlive(image: MetadataImage, member: Member): boolean {
   return image.brokers.get(member.brokerId)?.epoch === member.brokerEpoch;

@@ -23,6 +23,8 @@ import { paths, rootPaths } from './znode-paths.ts';
  * concurrently or the connection was lost.
  */
 const attemptsMax = 10;
+/** A broker that returns to an older directory than these needs an unclean election to lead without another replica. */
+const formerDirectoriesMax = 16;
 
 /** The broker cannot register. The operator must resolve `broker-id-taken`. */
 export class RegistrationError extends Error {
@@ -173,8 +175,8 @@ export interface Claim {
 }
 
 /**
- * A claim writes `/brokers/directories/N` if the directory is new. The mzxid of that znode is therefore the first epoch
- * of this directory, and earlier ISR memberships relied on a disk that no longer exists (R7).
+ * A claim writes `/brokers/directories/N` if the directory has changed. The mzxid of that znode is therefore the first
+ * epoch since the change, and the znode lists the directories on which earlier ISR memberships rely (R7).
  *
  * Every claim writes `/brokers/locations/N`, which therefore names the last session that claimed this broker id. That
  * write fails if another process has made a claim since this call, so `process` learns of every other process.
@@ -198,16 +200,19 @@ export async function prepareClaim(
 
 async function directoryWrite(session: CoordinatorSession, identity: BrokerIdentity): Promise<WriteOperation> {
   const path = paths.brokerDirectory(identity.brokerId);
-  const data = encodeDirectory({ directoryId: identity.directoryId, features: supportedFeatures });
+  const record = { directoryId: identity.directoryId, features: supportedFeatures };
   const existing = await session.getData(path);
-  if (existing === undefined) return { kind: 'create', path, data };
-  const { version } = existing.stat;
-  const isSame = readable(() => decodeDirectory(path, existing.data).directoryId) === identity.directoryId;
-  return isSame ? { kind: 'check', path, version } : { kind: 'set-data', path, data, version };
+  if (existing === undefined) return { kind: 'create', path, data: encodeDirectory(record) };
+  const { version, mzxid } = existing.stat;
+  const last = readable(() => decodeDirectory(path, existing.data));
+  if (last?.directoryId === identity.directoryId) return { kind: 'check', path, version };
+  const former = last && [...(last.former ?? []), { directoryId: last.directoryId, since: mzxid }];
+  const data = encodeDirectory({ ...record, former: former?.slice(-formerDirectoriesMax) });
+  return { kind: 'set-data', path, data, version };
 }
 
 /** An unreadable id is treated as that of another directory or process, so earlier ISR memberships are not trusted. */
-function readable(decode: () => string | undefined): string | undefined {
+function readable<Value>(decode: () => Value): Value | undefined {
   try {
     return decode();
   } catch {

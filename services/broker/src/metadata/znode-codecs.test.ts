@@ -70,7 +70,11 @@ const endpoint = fc.record({
 const features = fc.dictionary(fc.constantFrom('transactions', 'streams_groups', 'of_a_later_release'), fc.nat(3), {
   noNullPrototype: true,
 });
-const directory = fc.record({ directoryId: text, features });
+const formerDirectories = fc.array(fc.record({ directoryId: text, since: fc.maxSafeNat() }), { maxLength: 3 });
+const directory = fc.record(
+  { directoryId: text, features, former: formerDirectories },
+  { requiredKeys: ['directoryId', 'features'] },
+);
 const broker = fc.record({
   endpoints: fc.uniqueArray(endpoint, { maxLength: 4, selector: ({ listener }) => listener }),
   rack: fc.option(text, { nil: undefined }),

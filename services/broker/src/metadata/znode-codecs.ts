@@ -215,20 +215,37 @@ function decodeDamaged(fields: ZnodeFields): DamagedReplicas {
   );
 }
 
-/** `/brokers/directories/N`: written once for each data directory. */
+/** `/brokers/directories/N`: written when a broker registers with another data directory than before. */
 export interface DirectoryRecord {
   readonly directoryId: string;
   /** The features of the release that first used the directory. */
   readonly features: FeatureLevels;
+  /** The directories that this broker id had directly before, oldest first, with the first broker epoch of each. */
+  readonly former?: readonly { readonly directoryId: string; readonly since: number }[] | undefined;
 }
 
-export function encodeDirectory({ directoryId, features }: DirectoryRecord): Uint8Array {
-  return encodeJson({ version: 1, directory_id: directoryId, ...encodeFeatures(features) });
+export function encodeDirectory({ directoryId, features, former }: DirectoryRecord): Uint8Array {
+  return encodeJson({
+    version: 1,
+    directory_id: directoryId,
+    ...encodeFeatures(features),
+    former: former?.map((each) => ({ directory_id: each.directoryId, since: each.since })),
+  });
 }
 
 export function decodeDirectory(path: string, data: Uint8Array): DirectoryRecord {
   const fields = ZnodeFields.parse(path, data);
-  return { directoryId: fields.text('directory_id'), features: decodeFeatures(fields) };
+  const former = fields.has('former') && fields.objects('former');
+  return {
+    directoryId: fields.text('directory_id'),
+    features: decodeFeatures(fields),
+    ...(former && {
+      former: former.map((each) => ({
+        directoryId: each.text('directory_id'),
+        since: each.integer('since', 0, Number.MAX_SAFE_INTEGER),
+      })),
+    }),
+  };
 }
 
 /** `/brokers/away/N`: a broker that was registered before and is not registered now. */

@@ -14,7 +14,12 @@ import type { DataDisks } from '../log/directories/data-disks.ts';
 import type { LogName } from '../log/log-manager-options.ts';
 import { type LogStatus, reportedLog } from '../metadata/log-status.ts';
 import type { ClusterMembership } from '../metadata/membership.ts';
-import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts';
+import {
+  hasDirectoryOf,
+  type MetadataImage,
+  type PartitionImage,
+  type TopicImage,
+} from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { noLeader } from '../metadata/partition-state.ts';
 import type { HostedPartition } from '../replication/hosted-partition.ts';
@@ -223,7 +228,9 @@ function causeOf(image: MetadataImage, topic: TopicImage, index: number): string
   const offline = replicas.filter((id) => statusAt(id) === 'offline');
   if (offline.length > 0) return `(its data directory is offline on ${list('broker', offline)})`;
   const damaged = replicas.filter((id) => statusAt(id) !== 'intact');
-  return damaged.length > 0
-    ? `(the log is damaged on ${list('broker', damaged)})`
+  if (damaged.length > 0) return `(the log is damaged on ${list('broker', damaged)})`;
+  const moved = members.filter((member) => !hasDirectoryOf(image, member)).map(({ brokerId }) => brokerId);
+  return moved.length > 0
+    ? `(its records are in a former data directory of ${list('broker', moved)}: mount that disk, or restore log.dirs)`
     : `(replicas on ${list('broker', replicas)})`;
 }

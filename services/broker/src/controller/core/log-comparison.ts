@@ -1,6 +1,6 @@
 import { compareLogEnds, emptyLogEnd, type LogEnd } from '../../metadata/log-ends.ts';
 import { isEndDue, reportedEnd, reportedLog } from '../../metadata/log-status.ts';
-import type { MetadataImage, PartitionImage } from '../../metadata/metadata-image.ts';
+import { hasDirectoryOf, type MetadataImage, type PartitionImage } from '../../metadata/metadata-image.ts';
 import { isAbandoned, type Member, type PartitionState } from '../../metadata/partition-state.ts';
 
 /** A member of the ISR or the ELR whose broker has restarted with the same data directory. */
@@ -57,13 +57,12 @@ export function compareLogs(image: MetadataImage, compared: ComparedPartition): 
   const absent: number[] = [];
   for (const { brokerId, brokerEpoch } of compared.members) {
     const broker = image.brokers.get(brokerId);
-    const directory = image.directories.get(brokerId);
     const { status, intactEnd } = reportedLog(broker, compared.topicId, compared.partition);
     // The membership relied on a data directory that has been replaced (R7).
-    const hasLostDirectory = directory === undefined || directory.since > brokerEpoch;
+    const hasLostDirectory = !hasDirectoryOf(image, { brokerId, brokerEpoch });
     if (hasLostDirectory || status === 'lost' || status === 'offline') continue;
     if (broker === undefined) absent.push(brokerId);
-    else if (broker.epoch >= brokerEpoch && broker.directoryId === directory.directoryId) {
+    else if (broker.epoch >= brokerEpoch && broker.directoryId === image.directories.get(brokerId)?.directoryId) {
       const member = { brokerId, brokerEpoch: broker.epoch };
       const whole = reportedEnd(broker, compared.topicId, compared.partition);
       const end = intactEnd ?? whole;

@@ -155,10 +155,10 @@ describe('a member that has restarted (R7, row 10)', () => {
     cluster.kill(1);
     await cluster.start(1, { directoryId: 'a new disk' });
     expect(decide(cluster)).toBeUndefined();
-    // A disk that was absent in the meantime counts as new, which is the safe choice.
+    // Nothing was committed while its own disk was absent.
     cluster.kill(1);
     await cluster.start(1, { directoryId: 'directory-1' });
-    expect(decide(cluster)).toBeUndefined();
+    expect(decide(cluster)).toMatchObject({ reason: 'elected-returned', after: { leader: 1 } });
   });
 
   it('row 57: does not lead while its replica is damaged, in any incarnation', async () => {
