@@ -23,6 +23,8 @@ export interface Case {
   readonly inject: Injection;
   /** A load that begins before the fault. */
   readonly background?: Injection;
+  /** The aim for the longest operation. The default is 3. */
+  readonly secondsMax?: number;
   /** No role may move. */
   readonly isControl?: boolean;
   /** Limits all disks like the model of gp3, with these figures. */
@@ -49,6 +51,11 @@ const lossy =
     fault.defer(() => network.heal());
     network.losePackets(endpointOf(host), share);
   };
+
+const wrongMtu: Injection = ({ site: { network }, host, fault }) => {
+  fault.defer(() => network.heal());
+  network.dropLargePackets(endpointOf(host), 1_400);
+};
 
 const frozen: Injection = ({ cluster, host, fault }) => {
   fault.defer(() => cluster.signal(host, 'SIGCONT'));
@@ -139,6 +146,7 @@ export const badHostCases: Readonly<Record<string, Case>> = {
   ...quietCases,
   ...Object.fromEntries(alsoUnderLoad.map((name) => [`${name}-busy`, underLoad(quietCases[name] as Case)])),
   'packet-loss-3-busy': underLoad({ title: 'One host loses 3 % of its packets', inject: lossy(0.03) }),
+  'mtu-busy': underLoad({ title: 'One host drops large packets', inject: wrongMtu, secondsMax: 10 }),
   // With a quarter of a core, the delays of this load would only just reach the threshold of 25 ms.
   'limited-busy': underLoad({ title: 'One broker has a limit of 0.15 cores', inject: limited(0.15) }),
   'all-limited-busy': underLoad({

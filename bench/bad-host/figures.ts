@@ -61,7 +61,8 @@ export function detailsOf(measurement: Measurement): string[] {
   });
 }
 
-export function figuresOf({ title, isControl, syncDelayMs, background }: Case, measurement: Measurement): Figure[] {
+export function figuresOf(each: Case, measurement: Measurement): Figure[] {
+  const { title, isControl, syncDelayMs, background, secondsMax = 3 } = each;
   const latencies = latenciesOf(measurement);
   const writes = latencies.get('write') as Latencies;
   const figure = (name: string, value: number, unit: string, aim?: number): Figure => ({
@@ -80,8 +81,8 @@ export function figuresOf({ title, isControl, syncDelayMs, background }: Case, m
     ];
   }
   return [
-    figure('longest write', writes.longest / 1_000, 's', 3),
-    figure('longest operation', Math.max(...latencies.values().map(({ longest }) => longest)) / 1_000, 's', 3),
+    figure('longest write', writes.longest / 1_000, 's', secondsMax),
+    figure('longest operation', Math.max(...latencies.values().map(({ longest }) => longest)) / 1_000, 's', secondsMax),
     figure('p50 of writes from 5 s on', p50, 'ms'),
     figure('growth of the p50', growthOf(writes, 0.5), '×', 1.5),
     figure('growth of the p99', growthOf(writes, 0.99), '×', 3),

@@ -75,13 +75,25 @@ export class NamespaceNetwork implements ChaosNetwork {
 
   /** Drops a random share of the packets that `from` sends. A classic BPF filter also works without netem. */
   losePackets(from: Endpoint, share: number): void {
-    const device = `v${this.#number(from)}`;
-    const [loadRandom, drop, pass] = ['32 0 0 4294963256', '6 0 0 2', '6 0 0 0'];
-    const skipIfAbove = `37 1 0 ${Math.floor(share * 0xffff_ffff)}`;
-    const program = [4, loadRandom, skipIfAbove, drop, pass].join();
+    const [loadRandom, skipIfAbove] = ['32 0 0 4294963256', `37 1 0 ${Math.floor(share * 0xffff_ffff)}`];
+    this.#drop(from, ['ingress'], [loadRandom, skipIfAbove]);
+  }
+
+  /** Drops the packets above this size that an endpoint sends or receives, without an ICMP message. */
+  dropLargePackets(endpoint: Endpoint, bytesMax: number): void {
+    const [loadLength, skipUnlessAbove] = ['128 0 0 0', `37 0 1 ${bytesMax}`];
+    this.#drop(endpoint, ['ingress', 'egress'], [loadLength, skipUnlessAbove]);
+  }
+
+  /** `condition` has BPF instructions, the last of which skips one instruction for a packet that passes. */
+  #drop(endpoint: Endpoint, directions: readonly string[], condition: readonly string[]): void {
+    const device = `v${this.#number(endpoint)}`;
+    const [drop, pass] = ['6 0 0 2', '6 0 0 0'];
+    const program = [condition.length + 2, ...condition, drop, pass].join();
     tc(this.#router, 'qdisc', 'add', 'dev', device, 'clsact');
-    this.#lossy.add(from);
-    tc(this.#router, 'filter', 'add', 'dev', device, 'ingress', 'bpf', 'direct-action', 'bytecode', program);
+    this.#lossy.add(endpoint);
+    for (const direction of directions)
+      tc(this.#router, 'filter', 'add', 'dev', device, direction, 'bpf', 'direct-action', 'bytecode', program);
   }
 
   heal(): void {

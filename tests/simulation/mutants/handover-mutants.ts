@@ -75,6 +75,22 @@ export const handoverMutants: readonly Mutant[] = [
     test: tests.monitor,
   },
   {
+    name: 'trust-a-disputed-leader',
+    file: monitor,
+    line: 'const disputed = this.#disputed(brokers);',
+    wrong: 'const disputed = new Set<number>();',
+    guard,
+    test: tests.cluster,
+  },
+  {
+    name: 'probe-a-link-with-small-packets',
+    file: `${broker}requests/admin/metadata-propagation.ts`,
+    line: 'export const paddingBytes = 10_000;',
+    wrong: 'export const paddingBytes = 10;',
+    guard,
+    test: tests.cluster,
+  },
+  {
     name: 'set-aside-one-of-two-copies',
     file: `${broker}metadata/set-aside.ts`,
     line: 'const copiesMin = Math.max(2, set.minIsr);',

@@ -17,6 +17,7 @@ class Stage {
   readonly #ackedAtMs = partitions.map(() => 0);
   #longestGapMs = 0;
   #smallestIsr = 3;
+  readonly #valueBytes = partitions.map(() => 0);
   /** Links over which connections are refused, as `b1>b2`. */
   readonly #refused = new Set<string>();
 
@@ -76,6 +77,16 @@ class Stage {
     this.cluster.sim.network.cut(`b${from}`, `b${to}`, { oneWay: true });
   }
 
+  /** Gives the host of a broker a wrong MTU, while the records of these partitions exceed it. */
+  dropLargePackets(id: number, direction: 'sent' | 'received' | 'both', large = partitions): void {
+    const { network, nodes } = this.cluster.sim;
+    for (const partition of large) this.#valueBytes[partition] = 4_000;
+    for (const { name } of nodes.filter((node) => node.name !== `b${id}`)) {
+      if (direction !== 'received') network.dropLargePackets(`b${id}`, name, 1_500, { oneWay: true });
+      if (direction !== 'sent') network.dropLargePackets(name, `b${id}`, 1_500, { oneWay: true });
+    }
+  }
+
   refuse(from: number, to: number): void {
     this.#refused.add(`b${from}>b${to}`);
     this.cluster.sim.network.resetConnections(`b${from}`, `b${to}`);
@@ -129,7 +140,7 @@ class Stage {
     const producer = client.producer();
     const { sim } = this.cluster;
     for (let index = 0; ; index++) {
-      const value = `${partition}-${index}`;
+      const value = `${partition}-${index}`.padEnd(this.#valueBytes[partition] ?? 0);
       const { offset } = await producer.send({ topic, partition, value });
       this.#acked[partition]?.set(Number(offset), value);
       this.#longestGapMs = Math.max(this.#longestGapMs, sim.nowMs - (this.#ackedAtMs[partition] ?? 0));
@@ -240,6 +251,47 @@ describe('writes resume on all partitions while broker 1 is impaired (row 73)', 
     await stage.run(resumeMsMax + 1_000);
     expect(stage.takeLongestGapMs()).toBeLessThan(resumeMsMax);
     expect(stage.states.map(({ isr }) => isr?.toSorted())).toEqual(partitions.map(() => [1, 2]));
+  });
+});
+
+describe('a host that drops large packets hands over its partitions (row 73)', () => {
+  const cases = [1, 2, 3].flatMap((id) => (['both', 'received', 'sent'] as const).map((way) => [id, way] as const));
+  test.each(cases)('broker %i, %s', async (id, direction) => {
+    const stage = await Stage.start(2);
+    stage.dropLargePackets(id, direction);
+    await stage.run(resumeMsMax + 1_000);
+    expect(stage.takeLongestGapMs()).toBeLessThan(resumeMsMax);
+    expect(stage.states.map(({ leader }) => leader)).not.toContain(id);
+    const settled = stage.states;
+    await stage.run(40_000);
+    expect(stage.states, 'nothing flaps').toEqual(settled);
+    expect(stage.takeLongestGapMs()).toBeLessThan(1_000);
+    const conditions = JSON.stringify(stage.cluster.brokers.map((broker) => broker.conditions));
+    expect(conditions).toContain(
+      direction === 'sent'
+        ? `no response from broker ${id}`
+        : `small packets pass between this broker and broker ${id}`,
+    );
+    await stage.expectRecovery();
+  });
+
+  test('although only one other leader sends it large records', async () => {
+    const stage = await Stage.start(2);
+    const leaders = stage.states.map(({ leader }) => leader);
+    stage.dropLargePackets(2, 'both', [leaders.indexOf(2), leaders.indexOf(3)]);
+    await stage.run(resumeMsMax + 1_000);
+    expect(stage.takeLongestGapMs()).toBeLessThan(resumeMsMax);
+    await stage.expectRecovery();
+  });
+
+  test('a broker whose peers are both frozen keeps its partitions', async () => {
+    const stage = await Stage.start(1, { 'session.timeout.ms': 12_000 });
+    const { controllerId } = stage.cluster.broker(1).publisher.image;
+    const own = stage.states.findIndex(({ leader }) => leader === controllerId);
+    const epoch = stage.states[own]?.epoch;
+    for (const id of stage.cluster.brokerIds) if (id !== controllerId) stage.cluster.node(`b${id}`).pause();
+    await stage.run(20_000);
+    expect(stage.states[own]).toMatchObject({ leader: controllerId, epoch, isr: [controllerId] });
   });
 });
 

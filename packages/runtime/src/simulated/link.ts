@@ -27,6 +27,8 @@ export class Link {
   delay: Delay;
   /** The share of the packets that are lost, and therefore sent again. Below 1. */
   loss = 0;
+  /** A larger write stalls its connection until the link is healed, as on a path with a wrong MTU. */
+  packetBytesMax = Number.POSITIVE_INFINITY;
   bottleneck: Bottleneck | undefined;
 
   constructor(loop: EventLoop, random: SeededRandom, delay: Delay, receiver: EventOwner) {
@@ -47,9 +49,15 @@ export class Link {
   heal(): void {
     this.#cut = false;
     this.#clogEndsMs = 0;
+    this.packetBytesMax = Number.POSITIVE_INFINITY;
     const stalled = this.#stalled;
     this.#stalled = [];
     for (const arrive of stalled) this.transmit(arrive);
+  }
+
+  /** Transmits a packet again when the link is healed. */
+  stall(arrive: () => void): void {
+    this.#stalled.push(arrive);
   }
 
   /** Delays everything that is sent during the next `durationMs` until the end of that period. */
@@ -78,7 +86,7 @@ export class Link {
     }
     const arrivalMs = Math.max(sentMs + this.#random.delayMs(this.delay), notBeforeMs);
     this.#loop.schedule(arrivalMs - this.#loop.nowMs, this.#receiver, () => {
-      if (this.#cut) this.#stalled.push(arrive);
+      if (this.#cut) this.stall(arrive);
       else arrive();
     });
     return arrivalMs;

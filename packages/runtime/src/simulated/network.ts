@@ -91,6 +91,11 @@ export class SimulatedNetwork {
     for (const other of this.#hosts.keys()) if (other !== host) this.cut(host, other);
   }
 
+  /** Drops the packets above this size until `heal`. Later data of the same connection waits behind them. */
+  dropLargePackets(a: string, b: string, bytesMax: number, direction?: Direction): void {
+    for (const link of this.#linksBetween(a, b, direction)) link.packetBytesMax = bytesMax;
+  }
+
   heal(a: string, b: string, direction?: Direction): void {
     for (const link of this.#linksBetween(a, b, direction)) link.heal();
   }

@@ -89,7 +89,8 @@ export class Pipe {
   }
 
   readonly #arrive = (): void => {
-    const first = this.#packets.shift();
-    if (first) this.onArrival(first);
+    const [first] = this.#packets;
+    if (first?.kind === 'data' && first.bytes > this.#link.packetBytesMax) this.#link.stall(this.#arrive);
+    else if (first) this.onArrival(this.#packets.shift() as Packet);
   };
 }

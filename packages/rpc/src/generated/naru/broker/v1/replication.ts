@@ -199,11 +199,14 @@ export interface DescribeRangeResponse {
 export interface AwaitMetadataRequest {
   zxid: number;
   timeoutMs: number;
+  /** The response repeats it, so that the call tests whether large packets pass in both directions. */
+  padding?: Uint8Array | undefined;
 }
 
 export interface AwaitMetadataResponse {
   /** The last change that the broker knows. */
   zxid: number;
+  padding?: Uint8Array | undefined;
 }
 
 export interface JoinTransactionRequest {
@@ -1507,7 +1510,7 @@ export const DescribeRangeResponse: MessageFns<DescribeRangeResponse> = {
 };
 
 function createBaseAwaitMetadataRequest(): AwaitMetadataRequest {
-  return { zxid: 0, timeoutMs: 0 };
+  return { zxid: 0, timeoutMs: 0, padding: undefined };
 }
 
 export const AwaitMetadataRequest: MessageFns<AwaitMetadataRequest> = {
@@ -1517,6 +1520,9 @@ export const AwaitMetadataRequest: MessageFns<AwaitMetadataRequest> = {
     }
     if (message.timeoutMs !== 0) {
       writer.uint32(16).int32(message.timeoutMs);
+    }
+    if (message.padding !== undefined) {
+      writer.uint32(26).bytes(message.padding);
     }
     return writer;
   },
@@ -1550,6 +1556,14 @@ export const AwaitMetadataRequest: MessageFns<AwaitMetadataRequest> = {
             message.timeoutMs = reader.int32();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.padding = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1564,13 +1578,16 @@ export const AwaitMetadataRequest: MessageFns<AwaitMetadataRequest> = {
 };
 
 function createBaseAwaitMetadataResponse(): AwaitMetadataResponse {
-  return { zxid: 0 };
+  return { zxid: 0, padding: undefined };
 }
 
 export const AwaitMetadataResponse: MessageFns<AwaitMetadataResponse> = {
   encode(message: AwaitMetadataResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.zxid !== 0) {
       writer.uint32(8).int64(message.zxid);
+    }
+    if (message.padding !== undefined) {
+      writer.uint32(18).bytes(message.padding);
     }
     return writer;
   },
@@ -1594,6 +1611,14 @@ export const AwaitMetadataResponse: MessageFns<AwaitMetadataResponse> = {
             }
 
             message.zxid = longToNumber(reader.int64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.padding = reader.bytes();
             continue;
           }
         }
