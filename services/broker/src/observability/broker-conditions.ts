@@ -203,8 +203,19 @@ function leaderlessPartitions(image: MetadataImage): string | undefined {
   }
   if (leaderless.length === 0) return undefined;
   const names = shown(leaderless, ([topic, index]) => `${topic.name}-${index} ${causeOf(image, topic, index)}`);
-  return `${leaderless.length === 1 ? 'a partition has' : `${leaderless.length} partitions have`} no leader and cannot be used: ${names}; ${electionOverride}`;
+  const overrides = new Set(
+    leaderless.map(([topic, index]) => overrideFor(image, topic.partitions[index] as PartitionImage)),
+  );
+  return `${leaderless.length === 1 ? 'a partition has' : `${leaderless.length} partitions have`} no leader and cannot be used: ${names}; ${[...overrides].join('; ')}`;
 }
+
+/** An election needs a running replica. */
+function overrideFor({ brokers }: MetadataImage, { replicas }: PartitionImage): string {
+  return replicas.some((id) => brokers.has(id)) ? electionOverride : drainOverride;
+}
+
+const drainOverride =
+  "if no broker of a partition will return, 'naru drain' with their ids saves the other partitions, and prints the command that gives up the lost ones";
 
 const electionOverride =
   'if a broker will not return, kafka-leader-election.sh --election-type unclean elects the best available replica, which may lack acknowledged records';

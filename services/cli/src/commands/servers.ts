@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { readProperties } from '@naru/config';
 import { type Command, CommandError } from '../command.ts';
 import { keyValues, parseFlags, remark, UsageError } from '../flags.ts';
+import { installation } from '../installation.ts';
 import { readBytes, readTextFile } from '../text-file.ts';
 import * as node from './node.ts';
 
@@ -43,13 +44,6 @@ export function startOf(argv: readonly string[], example: string, filesMax = 1):
     values[flag] ? `--${flag}` : [],
   );
   return { file, further, passed, isDaemon: values.daemon, overrides: keyValues('override', values.override) };
-}
-
-/** The folder that contains `bin/` and `config/`, in a checkout, a package or a release. */
-function installation(): string {
-  let folder = dirname(process.argv[1] as string);
-  while (!existsSync(join(folder, 'bin', 'naru')) && folder !== dirname(folder)) folder = dirname(folder);
-  return folder;
 }
 
 export function overrideArguments(settings: Readonly<Record<string, string>>): string[] {

@@ -101,8 +101,7 @@ function replicasInSync(topics: readonly TopicView[], brokers: readonly BrokerVi
       severity: 'error',
       what: `${countText(offline.length, 'partition')} no leader: ${listed(offline.map(({ name }) => name))}`,
       why: 'clients cannot write to them or read from them.',
-      remedy:
-        'start the brokers with their replicas. If they are lost: docs/operations/recovery.md, Partitions without a leader.',
+      remedy: remedyForOffline(offline, brokers),
     });
   }
   if (behind.length > 0) {
@@ -116,6 +115,17 @@ function replicasInSync(topics: readonly TopicView[], brokers: readonly BrokerVi
     });
   }
   return findings;
+}
+
+/** The election that the manual describes needs a running replica. */
+function remedyForOffline(offline: readonly { replicas: readonly number[] }[], brokers: readonly BrokerView[]): string {
+  const orphans = offline.filter(({ replicas }) => !brokers.some(({ id }) => replicas.includes(id)));
+  const lost = [...new Set(orphans.flatMap(({ replicas }) => replicas))].sort((a, b) => a - b);
+  const otherwise =
+    lost.length === 0
+      ? 'docs/operations/recovery.md, Partitions without a leader'
+      : `'naru drain ${lost.join(' ')}' moves the other partitions, and prints the command that gives up these`;
+  return `start the brokers with their replicas. If they are lost: ${otherwise}.`;
 }
 
 function unusedCompression(topics: readonly TopicView[], brokers: readonly BrokerView[]): readonly Finding[] {

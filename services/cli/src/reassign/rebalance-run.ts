@@ -39,7 +39,7 @@ export async function runRebalance(admin: Admin, goal: RebalanceGoal, values: Re
   }
   // `naru rebalance` controls moves of any kind, but it must not report another goal as its own success.
   const isControl = goal.kind === 'rebalance' && (values.cancel || values.throttle !== undefined);
-  const isSame = current.description === describeRebalanceGoal(goal);
+  const isSame = current.description.replace(/^partial /, '') === describeRebalanceGoal(goal);
   if (!isSame && !isControl) {
     throw new CommandError(
       `The ${current.description} is in progress. See 'naru rebalance --status', and wait for it or stop it with ` +
@@ -95,7 +95,7 @@ async function reassignmentFile(admin: Admin, { moves, directoryMoves = [] }: Re
 }
 
 /** Scripts are not asked, as with Kafka's tools. */
-async function isConfirmed(): Promise<boolean> {
+export async function isConfirmed(): Promise<boolean> {
   if (!process.stdin.isTTY || !process.stdout.isTTY) return true;
   process.stdout.write('Start? [y/N] ');
   const lines = createInterface({ input: process.stdin });

@@ -14,8 +14,10 @@ export const rebalance: Planner = (input, request) => {
   return planMoves({ kind: 'rebalance', include }, input, request);
 };
 
-export const drain: Planner = (input, request) =>
-  planMoves({ kind: 'drain', brokers: [input.only('broker', 'throttle').count('broker')] }, input, request);
+export const drain: Planner = (input, request) => {
+  const brokers = [input.only('broker', 'throttle').count('broker')];
+  return planMoves({ kind: 'drain', brokers, skipLeaderless: true }, input, request);
+};
 
 async function planMoves(goal: RebalanceGoal, input: Fields, { user, access }: ApiRequest): Promise<Plan> {
   user.require('alter', 'cluster');

@@ -164,15 +164,19 @@ export const cases: Cases = {
   'rebalancer.plan': {
     scene: 'replicas',
     args: [{ kind: 'rebalance' }],
-    fields: { topics: [[topic]], include: [[2]], ignoreRacks: flag },
+    fields: { topics: [[topic]], include: [[2]], ignoreRacks: flag, skipLeaderless: flag },
   },
   'rebalancer.start': {
     scene: 'replicas',
     args: plan,
-    fields: { moves: [outdatedMoves], directoryMoves: [[]], directories: [[]] },
+    fields: { moves: [outdatedMoves], directoryMoves: [[]], directories: [[]], leaderlessMoves: [[]] },
     options: { throttle: [1e6, Infinity, 0] },
   },
-  'rebalancer.moveDirectories': { scene: 'replicas', args: plan, fields: { directoryMoves: [[]], directories: [[]] } },
+  'rebalancer.moveDirectories': {
+    scene: 'replicas',
+    args: plan,
+    fields: { directoryMoves: [[]], directories: [[]], leaderlessMoves: [[]] },
+  },
   'rebalancer.wait': {
     scene: 'replicas',
     args: [],

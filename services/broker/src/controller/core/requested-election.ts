@@ -84,12 +84,14 @@ function electUnclean(
   view: ClusterView,
   topic: TopicImage,
   partition: number,
-  { state }: PartitionImage,
+  { state, replicas, adding }: PartitionImage,
 ): Decision | Refused {
   if (state?.leader !== noLeader) {
     return { error: 'ELECTION_NOT_NEEDED', message: `Broker ${state?.leader} leads already.` };
   }
   const decision = decidePartition({ ...view, isUncleanRequested: true }, topic, partition);
   if (decision !== undefined && decision.state.leader !== noLeader) return decision;
-  return { error: 'ELIGIBLE_LEADERS_NOT_AVAILABLE', message: 'No replica is alive.' };
+  const drain = `naru drain ${replicas.filter((id) => !adding.includes(id)).join(' ')}`;
+  const message = `No replica is alive. If none will return, '${drain}' says how to give up the partition.`;
+  return { error: 'ELIGIBLE_LEADERS_NOT_AVAILABLE', message };
 }

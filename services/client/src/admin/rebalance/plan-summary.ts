@@ -21,10 +21,13 @@ export function summarize(
     }
   };
   const moves: PlannedMove[] = [];
+  const leaderlessMoves: PlannedMove[] = [];
   let leaderChanges = 0;
   for (const partition of placement.partitions) {
     const { replicas, leader, sizeBytes } = partition.current;
-    const move = moveOf(partition, goal);
+    const wanted = moveOf(partition, goal);
+    if (wanted !== undefined && leader === undefined) leaderlessMoves.push(wanted);
+    const move = leader === undefined ? undefined : wanted;
     count('before', replicas, leader, sizeBytes);
     count('after', move?.to ?? replicas, move?.to[0] ?? leader, sizeBytes);
     if (move === undefined) continue;
@@ -36,13 +39,14 @@ export function summarize(
   const misplaced = placement.partitions.filter((partition) => misplacedReplicas(partition, targets).length > 0);
   return {
     goal,
-    description: describeRebalanceGoal(goal),
+    description: `${leaderlessMoves.length > 0 ? 'partial ' : ''}${describeRebalanceGoal(goal)}`,
     moves,
+    ...(leaderlessMoves.length > 0 && { leaderlessMoves }),
     bytesToMove: sumOf(brokers, ({ incomingBytes }) => incomingBytes),
     leaderChanges,
     rackViolations: { before: misplacedBefore, after: misplaced.length },
     brokers,
-    warnings: warningsOf(placement, targets, goal),
+    warnings: [...warningsOf(placement, targets, goal), ...leaderlessWarnings(leaderlessMoves)],
   };
 }
 
@@ -54,13 +58,20 @@ function moveOf({ current, replicas }: Partition, goal: RebalanceGoal): PlannedM
   if (to.length === from.length && to.every((id, index) => id === from[index])) {
     const needsElection = leader !== undefined && leader !== to[0] && isr.includes(to[0] as number);
     if (goal.kind !== 'rebalance' || !needsElection) return undefined;
-  } else if (leader === undefined) {
+  } else if (leader === undefined && !(goal.kind === 'drain' && goal.skipLeaderless)) {
+    const otherwise = goal.kind === 'drain' ? 'move only the others (skipLeaderless)' : 'drain its lost brokers';
     throw new RebalanceRefusedError(
       `${nameOf(current)} has no leader from which it could be copied. ` +
-        `Restore one of its replicas (${listed('broker', from)}) first, or delete the topic with all its records.`,
+        `Restore one of its replicas (${listed('broker', from)}) first, or ${otherwise}.`,
     );
   }
   return { topic, partition, from, to, sizeBytes };
+}
+
+function leaderlessWarnings(moves: readonly PlannedMove[]): string[] {
+  if (moves.length === 0) return [];
+  const names = listed('partition', moves.map(nameOf));
+  return [`Without a leader, ${names} cannot move. 'naru drain' ends with the ways to restore or give up each.`];
 }
 
 function plannedBroker(broker: Broker, { before, after }: Loads): PlannedBroker {

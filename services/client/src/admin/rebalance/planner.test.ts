@@ -170,6 +170,7 @@ test.each<[RegExp, ClusterSnapshot, RebalanceGoal]>([
   [/below min.insync.replicas/, { ...three, minInsyncReplicas: new Map([['t', 2]]) }, resize(1)],
   [/Broker 3 is offline/, clusterOf('--', [[[1, 3], 1]]), rebalance],
   [/t-0 has no leader/, leaderless, resize(2)],
+  [/t-0 has no leader.*skipLeaderless/, { ...leaderless, brokers: clusterOf('abcc', []).brokers }, drain(3)],
   [/topic x does not exist/, three, { kind: 'rebalance', topics: ['x'] }],
 ])('refuses with %s', (message, cluster, goal) => {
   expect(() => planRebalance(cluster, goal)).toThrow(message);

@@ -15,6 +15,8 @@ export type RebalanceGoal = (
       /** Moves all replicas off these brokers, which may be offline. */
       readonly kind: 'drain';
       readonly brokers: readonly number[];
+      /** Leaves partitions without a leader where they are, instead of refusing the plan. Default: false. */
+      readonly skipLeaderless?: boolean | undefined;
     }
   | {
       /** Adds or removes replicas of these topics. */
@@ -99,6 +101,11 @@ export interface RebalancePlan {
   /** The goal in words, such as `drain of broker 2`. */
   readonly description: string;
   readonly moves: readonly PlannedMove[];
+  /**
+   * The moves that `skipLeaderless` has left out; absent if there are none. The brokers that keep these replicas do not
+   * count as drained.
+   */
+  readonly leaderlessMoves?: readonly PlannedMove[];
   readonly bytesToMove: number;
   readonly leaderChanges: number;
   /** The number of partitions whose replicas could be spread over more hosts or racks. */

@@ -79,11 +79,13 @@ export class Rebalancer {
     return this.#calls.run(validates('rebalancer.start'), options, async (limit) => {
       const isPlan = isObject(plan) && isGoal(plan.goal) && isText(plan.description) && isListOf(isMove, plan.moves);
       mustBe(isPlan, 'rebalancer.start takes the result of rebalancer.plan');
-      const { goal, description } = plan;
+      const { goal, description, leaderlessMoves = [] } = plan;
+      // The controller refuses to mark a broker as drained if the plan leaves replicas on it.
+      const keeping = new Set(leaderlessMoves.flatMap(({ from }) => from));
       const start = {
         description,
         moves: plan.moves.map((move) => ({ ...move, from: [...move.from], to: [...move.to] })),
-        drain: goal.kind === 'drain' ? [...goal.brokers] : [],
+        drain: goal.kind === 'drain' ? goal.brokers.filter((id) => !keeping.has(id)) : [],
         include: goal.kind === 'rebalance' ? [...(goal.include ?? [])] : [],
       };
       const throttle = wireThrottle(options.throttle ?? defaultRebalanceThrottle);
