@@ -2,6 +2,7 @@
 # follow.
 # docs/operations/alerts.md is the runbook.
 # One Prometheus can monitor several clusters, distinguished by the label `cluster` or, on Kubernetes, `namespace`.
+# Every alert keeps both labels, because Alertmanager routes by them.
 
 groups:
   - name: naru-cluster
@@ -29,8 +30,11 @@ groups:
           runbook: docs/operations/alerts.md#naruwritesrefused
 
       - alert: NaruRecordsMayBeLost
+        # increase() misses an election before a broker's first scrape, and the counter does not tell its age. The
+        # condition holds for 15 minutes after it. The range lets the alert be delivered if that broker stops again.
         expr: >-
           sum by (cluster, namespace) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[15m])) > 0
+          or max by (cluster, namespace) (max_over_time(naru_condition{condition="unclean-election"}[5m])) == 1
         labels: { severity: critical }
         annotations:
           summary: An incomplete replica became leader
@@ -200,7 +204,8 @@ groups:
         annotations:
           summary: "The memory of {{ $labels.instance }} is filling up"
           description: >-
-            {{ with printf "topk(1, naru_memory_state_bytes{instance=%q,kind!='other'})" $labels.instance | query -}}
+            {{ with printf "topk(1, naru_memory_state_bytes{cluster=%q,namespace=%q,instance=%q,kind!='other'})"
+            $labels.cluster $labels.namespace $labels.instance | query -}}
             Its largest state is {{ . | first | label "kind" }}. {{ end -}}
             Run naru doctor, which names the client that created the state.
           runbook: docs/operations/alerts.md#narumemoryfillsup
@@ -221,9 +226,8 @@ groups:
         expr: >-
           (
             naru_log_dir_free_bytes / naru_log_dir_capacity_bytes
-            or on (cluster, instance, job)
-            naru_disk_free_bytes
-            / (naru_disk_free_bytes + on (cluster, instance, job) sum by (cluster, instance, job) (kafka_log_log_size))
+            or ignoring (directory)
+            naru_disk_free_bytes / (naru_disk_free_bytes + sum without (topic, partition) (kafka_log_log_size))
           ) < 0.15
         for: 5m
         labels: { severity: warning }
@@ -264,7 +268,7 @@ groups:
           runbook: docs/operations/alerts.md#narudiskslow
 
       - alert: NaruBrokerSlow
-        expr: max by (cluster, broker, host, operation) (naru_slow_broker_seconds)
+        expr: max by (cluster, namespace, broker, host, operation) (naru_slow_broker_seconds)
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -361,7 +365,7 @@ groups:
           runbook: docs/operations/alerts.md#naruconsumerslag
 
       - alert: NaruRecordsLost
-        expr: max by (cluster, consumergroup, topic) (naru_group_lost_records) > 0
+        expr: max by (cluster, namespace, consumergroup, topic) (naru_group_lost_records) > 0
         labels: { severity: warning }
         annotations:
           summary: "Group {{ $labels.consumergroup }} has lost {{ $value }} records of {{ $labels.topic }}"
@@ -371,7 +375,7 @@ groups:
           runbook: docs/operations/alerts.md#narurecordslost
 
       - alert: NaruScheduledOverdue
-        expr: max by (cluster, topic) (naru_scheduled_overdue_records) > 0
+        expr: max by (cluster, namespace, topic) (naru_scheduled_overdue_records) > 0
         for: 2m
         labels: { severity: warning }
         annotations:
@@ -382,7 +386,7 @@ groups:
           runbook: docs/operations/alerts.md#naruscheduledoverdue
 
       - alert: NaruScheduledLost
-        expr: max by (cluster, topic) (naru_scheduled_lost_records) > 0
+        expr: max by (cluster, namespace, topic) (naru_scheduled_lost_records) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} scheduled records of {{ $labels.topic }} could not be delivered"
@@ -392,7 +396,7 @@ groups:
           runbook: docs/operations/alerts.md#naruscheduledlost
 
       - alert: NaruJobsDiscarded
-        expr: max by (cluster, consumergroup, topic) (naru_group_discarded_jobs) > 0
+        expr: max by (cluster, namespace, consumergroup, topic) (naru_group_discarded_jobs) > 0
         labels: { severity: warning }
         annotations:
           summary: "Group {{ $labels.consumergroup }} has discarded {{ $value }} jobs of {{ $labels.topic }}"
@@ -465,11 +469,15 @@ groups:
           runbook: docs/operations/alerts.md#naruconnectrebalancing
 
       - alert: NaruConnectSkipsRecords
-        # increase() misses the records that a task has skipped before its first scrape.
+        # increase() misses the records that a task has skipped before its first scrape. They are recent if the worker
+        # is new, or if the task is new on a worker that Prometheus was already scraping.
         expr: >-
           increase(naru_connect_task_records_skipped_total[15m]) > 0
           or (naru_connect_task_records_skipped_total > 0
-            unless last_over_time(naru_connect_task_records_skipped_total[1h] offset 15m))
+            and ignoring (connector, task) time() - process_start_time_seconds < 900)
+          or (naru_connect_task_records_skipped_total > 0
+            unless last_over_time(naru_connect_task_records_skipped_total[1h] offset 15m)
+            unless ignoring (connector, task) (process_start_time_seconds unless process_start_time_seconds offset 15m))
         labels: { severity: warning }
         annotations:
           summary: "Connector {{ $labels.connector }} skips records"

@@ -1,7 +1,7 @@
 import type { Dashboard, Panel } from './model.ts';
-import { brokerVariable, clusterVariable } from './variables.ts';
+import { brokerVariable, clusterVariables, inCluster } from './variables.ts';
 
-const here = 'cluster=~"$cluster",instance=~"$broker"';
+const here = `${inCluster},instance=~"$broker"`;
 
 /** The 95th percentile of one phase of request processing. */
 function part(name: string, request: string): string {
@@ -116,7 +116,7 @@ const load: readonly Panel[] = [
 export const broker: Dashboard = {
   name: 'broker',
   title: 'Broker',
-  variables: [clusterVariable, brokerVariable],
+  variables: [...clusterVariables, brokerVariable],
   rows: [
     state,
     traffic,

@@ -1,7 +1,5 @@
 import type { Dashboard, Panel } from './model.ts';
-import { allTopics, clusterVariable } from './variables.ts';
-
-const inCluster = 'cluster=~"$cluster"';
+import { allTopics, clusterVariables, inCluster } from './variables.ts';
 
 const health: readonly Panel[] = [
   {
@@ -53,7 +51,7 @@ const health: readonly Panel[] = [
 export const cluster: Dashboard = {
   name: 'cluster',
   title: 'Cluster',
-  variables: [clusterVariable],
+  variables: clusterVariables,
   rows: [
     health,
     [

@@ -1,13 +1,12 @@
 import type { Dashboard } from './model.ts';
-import { clusterVariable } from './variables.ts';
+import { clusterVariables, inCluster } from './variables.ts';
 
-const here = 'cluster=~"$cluster"';
 const byNode = '{{instance}}';
 
 export const coordinators: Dashboard = {
   name: 'coordinators',
   title: 'Coordinators',
-  variables: [clusterVariable],
+  variables: clusterVariables,
   rows: [
     [
       {
@@ -15,7 +14,7 @@ export const coordinators: Dashboard = {
         title: 'Leaders',
         help: 'Without a leader, brokers keep serving, but no new partition leaders are elected.',
         unit: 'none',
-        queries: { leaders: `sum(naru_coordinator_leads{${here}})` },
+        queries: { leaders: `sum(naru_coordinator_leads{${inCluster}})` },
         badAt: 1,
         isLowBad: true,
       },
@@ -24,20 +23,20 @@ export const coordinators: Dashboard = {
         title: 'Sessions',
         help: 'Each running broker has one session.',
         unit: 'short',
-        queries: { sessions: `max(naru_coordinator_sessions{${here}})` },
+        queries: { sessions: `max(naru_coordinator_sessions{${inCluster}})` },
       },
       {
         kind: 'stat',
         title: 'Znodes',
         unit: 'short',
-        queries: { znodes: `max(naru_coordinator_znodes{${here}})` },
+        queries: { znodes: `max(naru_coordinator_znodes{${inCluster}})` },
       },
       {
         kind: 'stat',
         title: 'Term',
         help: 'Increases with each election. If it increases often, check the disks and network of the coordinators.',
         unit: 'none',
-        queries: { term: `max(kafka_server_raftmetrics_current_epoch{${here}})` },
+        queries: { term: `max(kafka_server_raftmetrics_current_epoch{${inCluster}})` },
       },
     ],
     [
@@ -46,14 +45,14 @@ export const coordinators: Dashboard = {
         title: 'Time to commit a change, 95 %',
         help: 'The time until a majority has the change on disk, measured by the leader.',
         unit: 's',
-        queries: { [byNode]: `naru_coordinator_commit_seconds{${here},quantile="0.95"}` },
+        queries: { [byNode]: `naru_coordinator_commit_seconds{${inCluster},quantile="0.95"}` },
       },
       {
         kind: 'graph',
         title: 'Time to sync the disk, 95 %',
         unit: 's',
         queries: {
-          [byNode]: `naru_disk_sync_seconds{${here},quantile="0.95"} and on (cluster, instance) naru_coordinator_leads`,
+          [byNode]: `naru_disk_sync_seconds{${inCluster},quantile="0.95"} and on (instance) naru_coordinator_leads{${inCluster}}`,
         },
       },
     ],
@@ -62,7 +61,7 @@ export const coordinators: Dashboard = {
         kind: 'graph',
         title: 'Changes per second',
         unit: 'short',
-        queries: { changes: `max(deriv(naru_coordinator_applied_zxid{${here}}[$__rate_interval]))` },
+        queries: { changes: `max(deriv(naru_coordinator_applied_zxid{${inCluster}}[$__rate_interval]))` },
       },
       {
         kind: 'graph',
@@ -70,7 +69,7 @@ export const coordinators: Dashboard = {
         help: 'A lagging follower must catch up before it can help a new leader to commit changes.',
         unit: 'short',
         queries: {
-          [byNode]: `scalar(max(naru_coordinator_applied_zxid{${here}})) - naru_coordinator_applied_zxid{${here}}`,
+          [byNode]: `max(naru_coordinator_applied_zxid{${inCluster}}) - on () group_right () naru_coordinator_applied_zxid{${inCluster}}`,
         },
       },
     ],

@@ -61,6 +61,14 @@ function variableJson({ name, label, values }: Variable): object {
   };
 }
 
+/** Adds the labels of a cluster to every aggregation and match, so that no value combines staging with production. */
+function perCluster(query: string): string {
+  const withCluster = (labels = ''): string => `(cluster, namespace${labels && ', '}${labels})`;
+  return query
+    .replaceAll(/\b(by|on) \(([^)]*)\)/g, (_, word, labels) => `${word} ${withCluster(labels)}`)
+    .replaceAll(/\b(sum|count|avg|min|max)\(/g, (_, operator) => `${operator} by ${withCluster()} (`);
+}
+
 function panelJson(panel: Panel): object {
   const { kind, title, help, unit, queries, texts } = panel;
   const isInstant = kind === 'stat' || kind === 'table';
@@ -72,8 +80,8 @@ function panelJson(panel: Panel): object {
     targets: Object.entries(queries).map(([legend, expr], i) => ({
       refId: String.fromCharCode('A'.charCodeAt(0) + i),
       datasource,
-      expr,
-      legendFormat: legend,
+      expr: perCluster(expr),
+      legendFormat: `${legend} {{cluster}} {{namespace}}`,
       ...(isInstant ? { instant: true } : {}),
       ...(kind === 'table' ? { format: 'table' } : {}),
     })),

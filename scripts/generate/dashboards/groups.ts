@@ -1,17 +1,16 @@
 import type { Dashboard } from './model.ts';
-import { clusterVariable, groupVariable, topicVariable } from './variables.ts';
+import { clusterVariables, groupVariable, inCluster, topicVariable } from './variables.ts';
 
-const here = 'cluster=~"$cluster",consumergroup=~"$group",topic=~"$topic"';
+const here = `${inCluster},consumergroup=~"$group",topic=~"$topic"`;
 const legend = '{{consumergroup}} {{topic}}';
 
-const lag = `sum by (cluster, consumergroup, topic) (kafka_consumergroup_lag_sum{${here}})`;
-const written =
-  'sum by (cluster, topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{cluster=~"$cluster",topic!=""}[$__rate_interval]))';
+const lag = `sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{${here}})`;
+const written = `sum by (topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{${inCluster},topic!=""}[$__rate_interval]))`;
 
 export const groups: Dashboard = {
   name: 'groups',
   title: 'Consumer groups',
-  variables: [clusterVariable, groupVariable, topicVariable],
+  variables: [...clusterVariables, groupVariable, topicVariable],
   rows: [
     [
       {
@@ -26,7 +25,7 @@ export const groups: Dashboard = {
         title: 'Time lag',
         help: 'Lag divided by the records written per second: about the age of the next record to be committed.',
         unit: 's',
-        queries: { [legend]: `${lag} / on (cluster, topic) group_left () (${written} > 0)` },
+        queries: { [legend]: `${lag} / on (topic) group_left () (${written} > 0)` },
       },
     ],
     [
@@ -44,8 +43,7 @@ export const groups: Dashboard = {
         title: 'Members',
         unit: 'short',
         queries: {
-          '{{consumergroup}}':
-            'sum by (consumergroup) (kafka_consumergroup_members{cluster=~"$cluster",consumergroup=~"$group"})',
+          '{{consumergroup}}': `sum by (consumergroup) (kafka_consumergroup_members{${inCluster},consumergroup=~"$group"})`,
         },
       },
     ],
@@ -56,7 +54,7 @@ export const groups: Dashboard = {
         help: 'Records that were deleted before the group had processed them. They are not part of the lag.',
         unit: 'short',
         queries: {
-          [legend]: `max by (cluster, consumergroup, topic) (naru_group_lost_records{${here}})`,
+          [legend]: `max by (consumergroup, topic) (naru_group_lost_records{${here}})`,
         },
       },
       {
@@ -65,7 +63,7 @@ export const groups: Dashboard = {
         help: 'Jobs of share groups that have died without a dead letter, and have not been retried.',
         unit: 'short',
         queries: {
-          [legend]: `max by (cluster, consumergroup, topic) (naru_group_discarded_jobs{${here}})`,
+          [legend]: `max by (consumergroup, topic) (naru_group_discarded_jobs{${here}})`,
         },
       },
     ],

@@ -31,7 +31,7 @@ export interface Panel {
   readonly help?: string;
   /** Name of the unit in Grafana. */
   readonly unit: Unit;
-  /** Legend → PromQL. `{{instance}}` in a legend is the value of that label. */
+  /** Legend → PromQL. `{{instance}}` in a legend is the value of that label. Queries run for each cluster. */
   readonly queries: Readonly<Record<string, string>>;
   /** The thresholds at which the panel changes from green to orange or red. `isLowBad` reverses the direction. */
   readonly warnAt?: number;

@@ -1,7 +1,7 @@
 import type { Dashboard } from './model.ts';
-import { clusterVariable, topicVariable } from './variables.ts';
+import { clusterVariables, inCluster, topicVariable } from './variables.ts';
 
-const here = 'cluster=~"$cluster",topic=~"$topic",topic!=""';
+const here = `${inCluster},topic=~"$topic",topic!=""`;
 
 function perSecond(name: string): string {
   return `sum by (topic) (rate(kafka_server_brokertopicmetrics_${name}_total{${here}}[$__rate_interval]))`;
@@ -10,7 +10,7 @@ function perSecond(name: string): string {
 export const topics: Dashboard = {
   name: 'topics',
   title: 'Topics',
-  variables: [clusterVariable, topicVariable],
+  variables: [...clusterVariables, topicVariable],
   rows: [
     [
       {

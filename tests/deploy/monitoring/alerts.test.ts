@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { alertCases } from './alert-cases.ts';
+import { shippedRules } from './alert-series.ts';
 
 const root = join(import.meta.dirname, '../../..');
 
@@ -12,4 +14,13 @@ test('each alert links to the section of the manual that says what to do', () =>
   expect(alerts.length).toBeGreaterThan(0);
   expect(links).toEqual(alerts.map((name) => `docs/operations/alerts.md#${name.toLowerCase()}`));
   expect(Array.from(headings, ([, name]) => name)).toEqual(alerts);
+});
+
+test('each alert has a case for promtool', () => {
+  const covered = Object.keys(alertCases).filter((name) => alertCases[name]?.length);
+  expect(covered.sort()).toEqual(
+    shippedRules()
+      .map(({ alert }) => alert)
+      .sort(),
+  );
 });

@@ -1,5 +1,5 @@
 # promtool test rules tests/deploy/monitoring/alerts.yml
-# Each test lists which alerts fire at a moment, and for how many series.
+# Each test lists which alerts fire at a moment, and for how many series. alert-cases.ts has the basic case of each alert.
 
 rule_files: [../../../deploy/monitoring/rules/naru.yml]
 evaluation_interval: 15s
@@ -65,6 +65,26 @@ tests:
         eval_time: 6m
         exp_samples: [{ labels: '{alertname="NaruRecordsMayBeLost"}', value: 1 }]
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 25m, exp_samples: [] }
+
+  - name: An unclean election before the first scrape alerts, also if the broker stops again or its counter looks unchanged
+    interval: 15s
+    input_series:
+      - series: 'kafka_controller_controllerstats_uncleanleaderelections_total{namespace="brief"}'
+        values: "_x19 1 stale"
+      - { series: 'naru_condition{namespace="brief",condition="unclean-election"}', values: "_x19 1 stale" }
+      - series: 'kafka_controller_controllerstats_uncleanleaderelections_total{namespace="again"}'
+        values: "1x18 stale 1x80"
+      - { series: 'naru_condition{namespace="again",condition="unclean-election"}', values: "0x18 stale 1x59 0x20" }
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 4m, exp_samples: [] }
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - labels: 'ALERTS{alertname="NaruRecordsMayBeLost",alertstate="firing",severity="critical",namespace="brief"}'
+            value: 1
+          - labels: 'ALERTS{alertname="NaruRecordsMayBeLost",alertstate="firing",severity="critical",namespace="again"}'
+            value: 1
+      - { expr: ALERTS, eval_time: 25m, exp_samples: [] }
 
   - name: A certificate warns ahead of its expiry, is critical after it, and is quiet when it is renewed
     interval: 15s
@@ -172,6 +192,27 @@ tests:
           - { labels: '{alertname="NaruConnectSkipsRecords", connector="early"}', value: 1 }
           - { labels: '{alertname="NaruConnectTaskFailing", connector="failing"}', value: 1 }
 
+  - name: The first skipped records of a task count if they are known to be recent
+    interval: 1m
+    input_series:
+      - { series: 'process_start_time_seconds{instance="new-task"}', values: "-86400x60" }
+      - { series: 'naru_connect_task_records_skipped_total{instance="new-task",connector="c",task="0"}', values: "_x30 5x30" }
+      - { series: 'process_start_time_seconds{instance="new-worker"}', values: "_x30 1790x30" }
+      - { series: 'naru_connect_task_records_skipped_total{instance="new-worker",connector="c",task="0"}', values: "_x30 5x30" }
+      - { series: 'process_start_time_seconds{instance="restarted"}', values: "-86400x29 1790x30" }
+      - { series: 'naru_connect_task_records_skipped_total{instance="restarted",connector="c",task="0"}', values: "5x60" }
+      - { series: 'process_start_time_seconds{instance="new-target"}', values: "_x30 -86400x30" }
+      - { series: 'naru_connect_task_records_skipped_total{instance="new-target",connector="c",task="0"}', values: "_x30 5x30" }
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 29m, exp_samples: [] }
+      - expr: count by (instance) (ALERTS{alertstate="firing"})
+        eval_time: 31m
+        exp_samples:
+          - { labels: '{instance="new-task"}', value: 1 }
+          - { labels: '{instance="new-worker"}', value: 1 }
+          - { labels: '{instance="restarted"}', value: 1 }
+      - { expr: ALERTS, eval_time: 46m, exp_samples: [] }
+
   - name: A filling heap names its largest state
     interval: 15s
     input_series:
@@ -179,6 +220,9 @@ tests:
       - { series: 'naru_condition{instance="broker-2",condition="memory-full"}', values: "1x40" }
       - { series: 'naru_memory_state_bytes{instance="broker-1",kind="groups"}', values: "10x40" }
       - { series: 'naru_memory_state_bytes{instance="broker-1",kind="producers"}', values: "20x40" }
+      # Brokers of the same name in other clusters.
+      - { series: 'naru_memory_state_bytes{cluster="b",instance="broker-1",kind="groups"}', values: "30x40" }
+      - { series: 'naru_memory_state_bytes{namespace="b",instance="broker-1",kind="groups"}', values: "30x40" }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 6m

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { shippedFolder } from './prometheus.ts';
+import type { Labels } from './promtool.ts';
 
 export interface Expression {
   /** The location of the expression, for error messages. */
@@ -13,13 +14,13 @@ interface PanelJson {
   readonly targets: readonly { readonly expr: string }[];
 }
 
-/** The expressions of a shipped dashboard, with every variable set to "All". */
-export function dashboardExpressions(file: string): Expression[] {
+/** The expressions of a shipped dashboard, with the other variables set to "All". */
+export function dashboardExpressions(file: string, variables: Labels = { __rate_interval: '10s' }): Expression[] {
   const { panels } = JSON.parse(readFileSync(file, 'utf8')) as { panels: readonly PanelJson[] };
   return panels.flatMap(({ title, targets }) =>
     targets.map(({ expr }) => ({
       place: `${basename(file, '.json')}, ${title}`,
-      text: expr.replaceAll('$__rate_interval', '10s').replaceAll(/\$\w+/g, '.*'),
+      text: expr.replaceAll(/\$(\w+)/g, (_, name) => variables[name] ?? '.*'),
     })),
   );
 }

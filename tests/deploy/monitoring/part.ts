@@ -11,9 +11,12 @@ import { freePort } from '../../harness/ports.ts';
 import { isInstalled, Program, run, runTool } from '../../harness/processes.ts';
 import { waitUntil } from '../../harness/wait.ts';
 import type { Part, Results } from '../part.ts';
+import { alertTests, ruleFile } from './alert-series.ts';
+import { dashboardTests } from './dashboard-series.ts';
 import { dashboardExpressions, dashboardFiles, type Expression, withBoolComparisons } from './expressions.ts';
 import { jmxExpressions } from './jmx-dashboard.ts';
 import { copyConfiguration, Prometheus, shippedFolder } from './prometheus.ts';
+import { failuresOf } from './promtool.ts';
 import { startServices } from './services.ts';
 import { Traffic } from './traffic.ts';
 
@@ -63,6 +66,10 @@ async function enableBackup({ bootstrapServers }: LocalCluster, store: string): 
 async function checkFiles(results: Results): Promise<void> {
   await judge(results, ['check', 'config', join(shippedFolder, 'prometheus.yml')]);
   await judge(results, ['test', 'rules', join(import.meta.dirname, 'alerts.yml')]);
+  const ofAlerts = await failuresOf(alertTests(), [ruleFile]);
+  results.check('every alert fires for exactly the clusters with its fault, and ends', ofAlerts === '', ofAlerts);
+  const ofDashboards = await failuresOf(dashboardTests(), []);
+  results.check('no query of a dashboard mixes clusters', ofDashboards === '', ofDashboards);
 }
 
 /** A warning from promtool also counts as a failure. */
