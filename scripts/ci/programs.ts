@@ -42,6 +42,9 @@ const debianPackages: Readonly<Record<string, string>> = {
   'systemd-nspawn': 'systemd-container',
 };
 
+/** Debian has no packages of these programs. */
+const fromConda: readonly string[] = ['actionlint', 'flux'];
+
 export const arm64: readonly string[] = ['qemu-aarch64', arm64Library];
 export const java: readonly string[] = ['javac', 'mvn'];
 export const faults: readonly string[] = ['cc', 'ip', 'mkfs.ext4', 'mkfs.xfs'];
@@ -60,6 +63,7 @@ export const deployChecks: readonly string[] = [
   'shellcheck',
   'systemd-analyze',
   'kubectl',
+  'flux',
   'promtool',
   'prometheus-node-exporter',
   'ip',
@@ -115,15 +119,14 @@ function succeeds(program: string, ...argv: string[]): boolean {
  */
 export function installMissing(needed: readonly string[]): void {
   const missing = (): string[] => [...new Set(needed)].filter((program) => !isInstalled(program));
-  // Debian has no package of actionlint.
-  if (missing().includes('actionlint')) {
+  for (const program of missing().filter((each) => fromConda.includes(each))) {
     // `create` would delete the programs that the prefix already has.
     const verb = existsSync(join(condaPrefix, 'conda-meta')) ? 'install' : 'create';
-    succeeds('micromamba', verb, '--yes', '--quiet', '--prefix', condaPrefix, '-c', 'conda-forge', 'actionlint');
+    succeeds('micromamba', verb, '--yes', '--quiet', '--prefix', condaPrefix, '-c', 'conda-forge', program);
   }
 
   const packages = missing()
-    .filter((program) => program !== 'actionlint')
+    .filter((program) => !fromConda.includes(program))
     .map((program) => debianPackages[program] ?? program);
   if (packages.length > 0 && process.getuid?.() === 0 && isInstalled('apt-get')) {
     console.log(`installing ${packages.join(' ')}`);

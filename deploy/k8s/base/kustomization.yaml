@@ -10,15 +10,22 @@ resources:
   - network-policies.yaml
 
 # The names of generated ConfigMaps contain a hash of their contents, so changing a file triggers a rolling restart.
+# Flux would take the ${…} in these files for its own variables.
 configMapGenerator:
   - name: naru-coordinator
     files:
       - coordinator.properties
       - before-stop.mjs
+    options:
+      annotations:
+        kustomize.toolkit.fluxcd.io/substitute: disabled
   - name: naru-broker
     files:
       - broker.properties
       - before-stop.mjs
+    options:
+      annotations:
+        kustomize.toolkit.fluxcd.io/substitute: disabled
 
 labels:
   - pairs:

@@ -3,6 +3,7 @@ import type { Part, Results } from '../part.ts';
 import { deploymentOf } from './deployment.ts';
 import { partOf } from './harness/scenario.ts';
 import { kustomizations, type Manifest, render, renderOwn, stepsToTls } from './manifests.ts';
+import { checkFlux } from './manifests-in-flux.ts';
 import { rules } from './rules.ts';
 import { accepted } from './scenarios/accepted.ts';
 import { gitops } from './scenarios/gitops.ts';
@@ -61,6 +62,7 @@ async function run(results: Results): Promise<void> {
   ]);
   await judge(results, 'connect and schema-registry', complete);
   await judge(results, 'a client on a laptop', await renderOwn('staging', ['port-forward', 'manual-rollout']));
+  await checkFlux(results);
 }
 
 async function judge(results: Results, name: string, manifests: readonly Manifest[]): Promise<void> {

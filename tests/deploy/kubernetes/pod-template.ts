@@ -97,7 +97,9 @@ function environmentValue(
   return found;
 }
 
-/** Expands `$(NAME)`. As in Kubernetes, a reference to an undefined variable is left unchanged. */
+/** Expands `$(NAME)` and `$$`. As in Kubernetes, a reference to an undefined variable is left unchanged. */
 function expand(text: string, values: Readonly<Record<string, string>>): string {
-  return text.replace(/\$\(([A-Za-z_]\w*)\)/g, (reference, name: string) => values[name] ?? reference);
+  return text.replace(/\$\$|\$\(([A-Za-z_]\w*)\)/g, (reference, name: string | undefined) =>
+    name === undefined ? '$' : (values[name] ?? reference),
+  );
 }

@@ -2,9 +2,10 @@
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --override=console.connect.url=https://naru-connect:8083
+# Flux and the kubelet both turn $$ into $. An exemption from Flux's substitution would also disable a user's variables.
 - op: add
   path: /spec/template/spec/containers/0/args/-
-  value: --override=console.connect.credentials=admin:${file:/run/secrets/naru-connect/users.properties:admin}
+  value: --override=console.connect.credentials=admin:$${file:/run/secrets/naru-connect/users.properties:admin}
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --override=console.ssl.truststore.location=/run/secrets/naru-broker-certificates/ca.pem

@@ -11,6 +11,9 @@ configMapGenerator:
   - name: naru-connect
     files:
       - connect.properties
+    options:
+      annotations:
+        kustomize.toolkit.fluxcd.io/substitute: disabled
 
 patches:
   - target:

@@ -2,9 +2,10 @@
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --override=console.schema.registry.url=https://naru-schema-registry:8081
+# Flux and the kubelet both turn $$ into $. An exemption from Flux's substitution would also disable a user's variables.
 - op: add
   path: /spec/template/spec/containers/0/args/-
-  value: --override=console.schema.registry.credentials=admin:${file:/run/secrets/naru-schema-registry/users.properties:admin}
+  value: --override=console.schema.registry.credentials=admin:$${file:/run/secrets/naru-schema-registry/users.properties:admin}
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --override=console.ssl.truststore.location=/run/secrets/naru-broker-certificates/ca.pem

@@ -11,6 +11,9 @@ configMapGenerator:
   - name: naru-schema-registry
     files:
       - schema-registry.properties
+    options:
+      annotations:
+        kustomize.toolkit.fluxcd.io/substitute: disabled
 
 patches:
   - target:
