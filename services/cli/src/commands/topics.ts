@@ -1,4 +1,11 @@
-import { type Admin, type ConfigEntry, orThrow, type PartitionDescription, type TopicDescription } from '@naru/client';
+import {
+  type Admin,
+  type ConfigEntry,
+  orThrow,
+  type PartitionDescription,
+  type TopicDescription,
+  UnknownTopicOrPartitionError,
+} from '@naru/client';
 import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, describeTopics, withClient } from '../connection.ts';
 import { announceDeletion } from '../doctor/loss-notice.ts';
@@ -220,12 +227,16 @@ async function alter(admin: Admin, values: Values): Promise<number> {
 async function describe(admin: Admin, values: Values): Promise<number> {
   const names = await topicsToDescribe(admin, values);
   if (names.length === 0) return 0;
-  const topics = (await describeTopics(admin, names)).filter(
-    (topic) => !(values['exclude-internal'] && topic.internal),
-  );
-  const configs = orThrow(
-    await admin.describeConfigs(topics.map((topic) => ({ type: 'topic' as const, name: topic.name }))),
-  );
+  // The description of all topics leaves out one that was deleted after it had been listed.
+  const isAll = values.topic === undefined && values['topic-id'] === undefined;
+  const exists = ({ error }: { readonly error?: Error | undefined }): boolean =>
+    !(isAll && error instanceof UnknownTopicOrPartitionError);
+  const topics = (await admin.describeTopics(names)).flatMap((topic) => {
+    if ('error' in topic && exists(topic)) throw topic.error;
+    return 'error' in topic || (values['exclude-internal'] && topic.internal) ? [] : [topic];
+  });
+  const configs = await admin.describeConfigs(topics.map((topic) => ({ type: 'topic' as const, name: topic.name })));
+  orThrow(configs.filter(exists));
   const reports = (
     [
       'under-replicated-partitions',
@@ -235,6 +246,7 @@ async function describe(admin: Admin, values: Values): Promise<number> {
     ] as const
   ).filter((flag) => values[flag]);
   for (const [i, topic] of topics.entries()) {
+    if (configs[i]?.error !== undefined) continue;
     const entries = configs[i]?.entries ?? [];
     const overrides = entries.filter((entry) => entry.source === 'dynamic-topic');
     if (values['topics-with-overrides'] && overrides.length === 0) continue;
