@@ -66,6 +66,19 @@
         name: common
         tasks_from: report-plan
 
+- name: Record the state before the brokers change
+  hosts: command_host
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Record what works
+      ansible.builtin.include_role:
+        name: check
+      vars:
+        check_step: record
+      when: not (ansible_check_mode or is_restoring | default(false) | bool)
+
 - name: Start brokers
   hosts: "brokers_to_start{{ round | default('') }}"
   gather_facts: false
@@ -73,6 +86,23 @@
   any_errors_fatal: true
   roles:
     - role: broker
+      when: not ansible_check_mode
+
+- name: Finish the checks of an earlier run
+  hosts: brokers
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Check the unchanged brokers at which an earlier run has stopped
+      ansible.builtin.include_role:
+        name: broker
+        tasks_from: resume
+      loop: >-
+        {{ broker_states | default([]) | selectattr('is_unchecked') | rejectattr('is_pending') | map(attribute='number')
+           | list }}
+      loop_control:
+        loop_var: broker_number
       when: not ansible_check_mode
 
 - name: Restart brokers
@@ -107,6 +137,19 @@
       loop: "{{ unready_brokers | rejectattr('has_joined') | map(attribute='number') | list }}"
       loop_control:
         loop_var: broker_number
+      when: not (ansible_check_mode or is_restoring | default(false) | bool)
+
+- name: Compare with the state before the brokers changed
+  hosts: command_host
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Check that nothing is worse than before
+      ansible.builtin.include_role:
+        name: check
+      vars:
+        check_step: compare
       when: not (ansible_check_mode or is_restoring | default(false) | bool)
 
 - name: Enable the backup

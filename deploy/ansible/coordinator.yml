@@ -71,6 +71,33 @@
     - role: coordinator
       when: not ansible_check_mode
 
+# The host of a broker runs the check for a coordinator that has a host of its own.
+- name: Install the release for the check
+  hosts: command_host:!coordinators
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Install the release
+      ansible.builtin.include_role:
+        name: release
+        tasks_from: install
+      when: ('coordinators_to_restart' ~ round | default('')) in groups and not ansible_check_mode
+
+- name: Finish the checks of an earlier run
+  hosts: coordinators
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Compare with the state before the earlier run
+      ansible.builtin.include_role:
+        name: check
+      vars:
+        check_step: resume
+        check_node: coordinator-{{ node_id }}
+      when: coordinator_plan != 'restart' and not ansible_check_mode
+
 - name: Restart coordinators
   hosts: "coordinators_to_restart{{ round | default('') }}"
   gather_facts: false

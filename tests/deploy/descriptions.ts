@@ -10,6 +10,7 @@ export const descriptions: Descriptions = {
   'kubernetes-lifecycle':
     'An upgrade from 0.6.0, a lost machine, full volumes, a renewal, and a copy through an export',
   'kubernetes-rollout': 'Rollouts with a wrong setting, an interruption, a new volume, and kubectl apply',
+    "A rollout stops at the first node on a wrong directory, also with a user's defaults for kubectl",
   'kubernetes-scaling': 'From five brokers to three as the refusals advise, and other counts of coordinators',
   'kubernetes-resume': 'Refused, failed and interrupted rollouts, which their advice completes',
   'kubernetes-gitops': 'Manifests that another tool applies or reverts, a shutdown, and a file of 2,000 topics',
@@ -26,5 +27,6 @@ export const descriptions: Descriptions = {
   'aws-hosts': 'All of aws-up.yml: a sign-in to the console, a further host, an unmounted volume and its alert',
   hosts: 'The playbooks, applied over ssh to hosts that run systemd',
   mistakes: 'Lost hosts, foreign keys and --limit on running hosts, and the advice of the refusals. Not with --short',
+  damage: 'A run stops at the first broker that loses its data, and continues after the revert. Not with --short',
   upgrade: 'The upgrade of hosts from 0.1.0, and their migration to TLS and authentication. Not with --short',
 };

@@ -10,6 +10,10 @@ export const commands: CommandTable = {
     summary: 'Explain what is misconfigured in a cluster and on this host',
     load: () => import('./commands/doctor.ts'),
   },
+  check: {
+    summary: 'Record what works before a restart, and compare afterwards',
+    load: () => import('./commands/check.ts'),
+  },
   logs: { summary: 'Print the logs of several nodes, merged by time', load: () => import('./commands/logs.ts') },
   topics: { summary: 'Create, delete, describe, list or alter topics', load: () => import('./commands/topics.ts') },
   configs: {

@@ -1,6 +1,7 @@
 import { type Age, type Ansible, installAnsible } from '../ansible/versions.ts';
 import type { Part, Results } from '../part.ts';
 import { Cluster } from './cluster.ts';
+import { checkDamage } from './damage.ts';
 import { hostTools, openSite } from './host.ts';
 import { debianImage } from './image.ts';
 import { checkMistakes } from './mistakes.ts';
@@ -21,6 +22,12 @@ export const parts: readonly Part[] = (['oldest', 'newest'] as const).flatMap((a
       name: `mistakes${suffix}`,
       async run(results, form) {
         if (form === 'whole') await inFreshHosts(results, age, (cluster) => checkMistakes(cluster, results));
+      },
+    },
+    {
+      name: `damage${suffix}`,
+      async run(results, form) {
+        if (form === 'whole') await inFreshHosts(results, age, (cluster) => checkDamage(cluster, results));
       },
     },
     // Upgrades a plaintext cluster of release 0.1.0 to the current version with TLS and authentication.

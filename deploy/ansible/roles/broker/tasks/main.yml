@@ -14,3 +14,12 @@
     label: "{{ state.number }}"
   vars:
     broker_number: "{{ state.number }}"
+
+- name: Check the started brokers at which an earlier run has stopped
+  ansible.builtin.include_tasks: resume.yml
+  loop: "{{ broker_states | selectattr('is_unchecked') | selectattr('is_pending') | rejectattr('serves') | list }}"
+  loop_control:
+    loop_var: state
+    label: "{{ state.number }}"
+  vars:
+    broker_number: "{{ state.number }}"

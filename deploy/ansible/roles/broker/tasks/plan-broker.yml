@@ -32,8 +32,15 @@
   loop: [startupz, readyz, metrics]
   when: service_runs | bool
 
+- name: Look for an unfinished check of the broker
+  ansible.builtin.stat:
+    path: /var/lib/naru-check/broker-{{ broker_id }}.json
+    get_checksum: false
+  register: broker_record
+
 # A broker that has not joined the cluster serves no clients, so it can restart at any time. Other brokers restart in
-# order of rank: first those that are not ready, then the ready ones, and the controller last.
+# order of rank: first those that are not ready, then one at which an earlier run has stopped, then the others, and the
+# controller last.
 - name: Record the state of the broker
   ansible.builtin.set_fact:
     broker_states: "{{ broker_states + [broker_state] }}"
@@ -58,4 +65,7 @@
         {{ not service_runs | bool or restart_all | bool and broker_serves | bool
            or service_is_stale | bool or release_link is changed or common_backup_environment is changed
            or broker_properties is changed or broker_unit is changed or broker_unit_part is changed }}
-      rank: "{{ 2 if broker_is_controller | bool else 1 if broker_statuses[1] == 200 else 0 }}"
+      is_unchecked: "{{ broker_record.stat.exists }}"
+      rank: >-
+        {{ (1 if broker_statuses[1] == 200 else 0) if broker_record.stat.exists
+           else 3 if broker_is_controller | bool else 2 if broker_statuses[1] == 200 else 0 }}

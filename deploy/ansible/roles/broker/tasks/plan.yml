@@ -17,7 +17,7 @@
     broker_plan: >-
       {{ 'restart' if broker_states | selectattr('serves') | selectattr('is_pending')
          else 'start' if broker_states | selectattr('is_pending') else 'none' }}
-    broker_rank: "{{ 2 if 2 in ranks else ranks | min }}"
+    broker_rank: "{{ 3 if 3 in ranks and 1 not in ranks else ranks | min }}"
   vars:
     # Before ansible-core 2.19, a template turns a number into a string.
     ranks: "{{ broker_states | map(attribute='rank') | map('int') | list }}"

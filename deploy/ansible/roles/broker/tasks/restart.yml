@@ -4,6 +4,13 @@
 - name: Wait until the broker is safe to stop
   ansible.builtin.include_tasks: wait-for-others.yml
 
+- name: Record what works
+  ansible.builtin.include_role:
+    name: check
+  vars:
+    check_step: record
+    check_node: broker-{{ broker_id }}
+
 - name: Write the settings
   ansible.builtin.include_tasks: configure.yml
 
@@ -39,3 +46,5 @@
 
 - name: Wait until the broker is ready
   ansible.builtin.include_tasks: wait.yml
+  vars:
+    broker_is_recorded: true

@@ -20,13 +20,22 @@
       {{ broker_ready.content | default(broker_ready.msg) | default('none') }}
     quiet: true
 
+- name: Check that nothing is worse than before the restart
+  ansible.builtin.include_role:
+    name: check
+  vars:
+    check_step: compare
+    check_node: broker-{{ broker_id }}
+  when: broker_is_recorded | default(false)
+
+# A partition without a leader has nothing to copy from, and a reassignment may take hours.
 - name: Wait until all replicas are in sync on broker {{ broker_id }}
   ansible.builtin.command: >-
     /usr/local/naru/bin/kafka-topics.sh {{ broker_tool_options }} --describe --under-replicated-partitions
   register: broker_behind
   until: >-
     broker_behind.rc == 0 and broker_behind.stdout_lines | select('search', broker_has_replica)
-    | reject('search', broker_in_isr) | length == 0
+    | reject('search', broker_in_isr) | reject('search', 'Leader: none|Adding ' ~ broker_has_replica) | length == 0
   retries: "{{ wait_seconds | int // 2 }}"
   delay: 2
   changed_when: false

@@ -22,6 +22,11 @@
   loop_control:
     label: "{{ item.path }}"
 
+- name: Delete the records of unfinished checks
+  ansible.builtin.file:
+    path: /var/lib/naru-check
+    state: absent
+
 - name: Report the next step
   ansible.builtin.debug:
     msg: >-

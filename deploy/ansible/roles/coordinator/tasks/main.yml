@@ -5,6 +5,14 @@
   ansible.builtin.include_tasks: wait-for-others.yml
   when: coordinator_plan == 'restart'
 
+- name: Record what works
+  ansible.builtin.include_role:
+    name: check
+  vars:
+    check_step: record
+    check_node: coordinator-{{ node_id }}
+  when: coordinator_plan == 'restart'
+
 - name: Activate the release
   ansible.builtin.include_role:
     name: release
@@ -29,3 +37,11 @@
 
 - name: Wait until the coordinator is ready
   ansible.builtin.include_tasks: wait.yml
+
+- name: Check that nothing is worse than before the restart
+  ansible.builtin.include_role:
+    name: check
+  vars:
+    check_step: compare
+    check_node: coordinator-{{ node_id }}
+  when: coordinator_plan == 'restart'
