@@ -22,15 +22,47 @@
   any_errors_fatal: true
   gather_subset: ["!all", hardware]
   tasks:
+    - name: Check the variables
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: check-variables
+
     - name: Check the host
       ansible.builtin.import_role:
         name: common
         tasks_from: check-host
 
+    - name: Check the ids of the user and the group
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: check-ids
+
     - name: Check the release
       ansible.builtin.import_role:
         name: release
         tasks_from: check
+
+    - name: Determine the security stage
+      ansible.builtin.import_role:
+        name: security
+        tasks_from: find
+
+    - name: Find the data of the coordinators
+      ansible.builtin.include_role:
+        name: coordinator
+        tasks_from: find
+      when: inventory_hostname in groups.coordinators
+
+    - name: Find the data of the brokers
+      ansible.builtin.include_role:
+        name: broker
+        tasks_from: find
+      when: inventory_hostname in groups.brokers
+
+    - name: Check that the nodes keep their data
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: check-data
 
     - name: Check the data of the coordinators
       ansible.builtin.include_role:
@@ -44,16 +76,23 @@
         tasks_from: check
       when: inventory_hostname in groups.brokers
 
-    - name: Determine the security stage
-      ansible.builtin.import_role:
-        name: security
-        tasks_from: find
-
     - name: Compare the inventory with the running cluster
       ansible.builtin.import_role:
         name: common
         tasks_from: check-members
       run_once: true
+
+    - name: Check the changes of settings
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: check-settings
+      vars:
+        protected_settings: "{{ node_protected_settings }}"
+
+    - name: Check a change of the address
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: check-address
 
     - name: Check the certificates
       ansible.builtin.import_role:

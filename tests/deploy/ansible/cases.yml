@@ -48,3 +48,16 @@
     - name: Print the result
       ansible.builtin.debug:
         msg: "{{ inventory_hostname }}: accepted"
+
+- name: Compare the directories of the nodes on each host
+  hosts: directories
+  gather_facts: false
+  tasks:
+    - name: Check the directories
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: check-data
+
+    - name: Print the result
+      ansible.builtin.debug:
+        msg: "{{ inventory_hostname }}: accepted, lost: {{ common_data.lost | join(',') }}."

@@ -45,6 +45,11 @@ export const diskCases: readonly DiskCase[] = [
     result: /uses third/,
   },
   { what: 'a disk that is mounted elsewhere is rejected', disk: { device: 'second', mount }, result: /is in use/ },
+  {
+    what: 'an empty disk does not displace one that is only unmounted',
+    disk: { device: 'empty', mount: '/data/unmounted' },
+    result: /mounts \S+third at .* names \S+empty/,
+  },
   { what: 'a partitioned disk is rejected', disk: { device: 'partitioned', mount }, result: /is in use: it has gpt/ },
   { what: 'a missing disk is rejected', disk: { device: renamed, mount }, result: /does not exist.*Attach/ },
 ];

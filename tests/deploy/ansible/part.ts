@@ -22,6 +22,7 @@ import { run } from '../../harness/processes.ts';
 import { read } from '../../manual/pages.ts';
 import type { Part, Results } from '../part.ts';
 import { checkApply } from './apply.ts';
+import { directoryCases, directoryHost, writeDirectories } from './directories.ts';
 import { diskCases, writeDisks } from './disks.ts';
 import { inventoryOfManual, kafkaInventoryOfManual, withVariables } from './manual.ts';
 import { ansibleEnvironment, type Played, playbookFolder, resultOf } from './output.ts';
@@ -104,6 +105,9 @@ async function checkHostsWithData(ansible: Ansible, folder: string, results: Res
     // This machine need not run systemd.
     ansible_facts: { service_mgr: 'systemd', architecture: 'x86_64', processor_vcpus: 1, memtotal_mb: 2000 },
     data_dirs: [`${folder}/{{ node_id }}`],
+    // Inventories may refer to values that exist only for one broker.
+    broker_settings: { 'log.file': '/data/naru/{{ broker_id }}.log' },
+    broker_memory_max: '{{ 60 // brokers_per_host | int }}%',
     disk_free_min_mb: 1,
     naru_release: join(folder, 'release.tar.gz'),
     naru_release_sha256: createHash('sha256').digest('hex'),
@@ -123,6 +127,7 @@ async function checkCases(ansible: Ansible, folder: string, results: Results): P
       `layout-${index} brokers_per_host=${brokers} naru_version=${version} broker_known_dirs='${JSON.stringify(known)}'`,
   );
   hosts.push('[accounts]', ...accounts.map(({ variables }, index) => `account-${index} ${variables}`));
+  hosts.push(writeDirectories(join(folder, 'directories')));
   const inventory = [kafkaInventoryOfManual, writeDisks(join(folder, 'disks')), '[layouts]', ...hosts].join('\n');
   writeFileSync(join(folder, 'disks/getent'), getent, { mode: 0o755 });
   const { output, warnings } = await play(ansible, folder, inventory, [join(import.meta.dirname, 'cases.yml')]);
@@ -134,6 +139,7 @@ async function checkCases(ansible: Ansible, folder: string, results: Results): P
   check('[zkhosts] are coordinators', 'zk-2.', new RegExp(`: coordinators 2 naru ${version}"`));
   check('[kafkahosts] are brokers', 'kafka-3.', new RegExp(`: brokers 3 naru ${version}"`));
   for (const [index, { what, result }] of diskCases.entries()) check(what, `disk-${index}`, result);
+  for (const [index, { what, result }] of directoryCases.entries()) check(what, directoryHost(index), result);
   for (const [index, { what, result }] of accounts.entries()) check(what, `account-${index}`, result);
   for (const [index, { what, result }] of layouts.entries()) check(what, `layout-${index}`, new RegExp(`: ${result}"`));
   results.check(`${ansible.version}: the cases cause no warning`, warnings.length === 0, warnings.join(' '));

@@ -1,29 +1,6 @@
 ---
 # Checks that the data on this host belongs to its brokers. Changes nothing.
 
-- name: Read the broker and cluster ids on this host
-  ansible.builtin.shell:
-    cmd: |
-      for file in {{ data_dirs | map('regex_replace', '$', '/*/meta.properties') | join(' ') }} \
-        /etc/naru/broker-*.properties; do
-        [ ! -f "$file" ] || awk -F= -v file="$file" '
-          $1 == "broker.id" { broker = $2 }
-          $1 == "cluster.id" { cluster = $2 }
-          $1 == "log.dirs" { dirs = $2 }
-          END { print file, broker, cluster, dirs }' "$file"
-      done
-  register: broker_found
-  changed_when: false
-  check_mode: false
-
-- name: Record the ids
-  ansible.builtin.set_fact:
-    broker_ids: "{{ range(node_id | int, node_id | int + 100 * brokers_per_host | int, 100) | list }}"
-    broker_clusters: "{{ broker_found.stdout_lines | map('split', ' ') | map(attribute=2) | select | unique }}"
-    broker_known_dirs: >-
-      {{ broker_found.stdout_lines | map('split', ' ') | map(attribute=3) | map('split', ',') | flatten
-         + broker_found.stdout_lines | map('split', ' ') | map('first') | map('dirname') | list }}
-
 - name: Check that the data belongs to the brokers of this host
   ansible.builtin.assert:
     that: item.split(' ')[1] | int in broker_ids
@@ -47,7 +24,7 @@
 - name: Check that the coordinators know the cluster
   ansible.builtin.assert:
     that: >-
-      broker_clusters | length == 0
+      broker_clusters | length == 0 or installed | selectattr(1, 'eq', 'meta') | list | length > 0
       or hostvars[groups.coordinators | first].coordinators_with_data | default(['unknown']) | length > 0
     fail_msg: >-
       {{ inventory_hostname }} holds data of cluster {{ broker_clusters | join(', ') }}, but the coordinators have no

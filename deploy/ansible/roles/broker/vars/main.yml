@@ -14,6 +14,10 @@ broker_dirs: >-
   {%- set assigned = all[index::brokers_per_host | int] or [all[index % all | length]] -%}
   {%- set dirs = (broker_known_dirs | select('in', all) | list + assigned) | unique | list -%}
   {{ dirs if naru_version is version('0.3.0', '>=') else dirs[:1] }}
+# The directories that the broker really uses, because broker_settings can override them.
+broker_log_dirs: >-
+  {{ (broker_settings['log.dirs'] | string).split(',') | map('trim') | select | list
+     if 'log.dirs' in broker_settings else broker_dirs }}
 # The log and the token of a broker with several disks must not depend on one of them.
 broker_node_dir: "{{ broker_dirs[0] if broker_dirs | length == 1 else '/var/lib/naru/broker-' ~ broker_id }}"
 # The console is served on the HTTP port, and requires authentication in a secured cluster.
@@ -32,6 +36,36 @@ broker_tool_options: >-
 # Patterns for the output of kafka-topics.sh --describe.
 broker_has_replica: 'Replicas: (\d+,)*{{ broker_id }}(,|\s|$)'
 broker_in_isr: 'Isr: (\d+,)*{{ broker_id }}(,|\s|$)'
+
+# The input of the common role's check-settings.yml. Only overrides and variables can change these settings for the
+# worse, so the value of a key that is not overridden need only match its pattern.
+broker_protected_settings: >-
+  {%- set rows = [] -%}
+  {%- set stage = security_stage | int -%}
+  {%- set ports = [broker_client_port] if stage < 4 else [broker_secure_client_port, broker_secure_internal_port] -%}
+  {%- set listeners = ports | map('string') | map('regex_replace', '^', ':') | join(',') -%}
+  {%- set has_ports = ports | map('string') | map('regex_replace', '^', '(?=.*:') | join(')') ~ ')' -%}
+  {%- set counts = groups.brokers | map('extract', hostvars) | map(attribute='broker_ids', default=[1, 2, 3, 4]) -%}
+  {%- set factors = '(' ~ range(1, counts | flatten | length + 1) | join('|') ~ ')$' -%}
+  {%- for key, value, keep, reason in [
+    ['broker.id', broker_id, broker_id ~ '$', 'its data belongs to that id'],
+    ['node.id', broker_id, broker_id ~ '$', 'its data belongs to that id'],
+    ['metrics.host', http_host, loopback_hosts, 'the playbooks connect to 127.0.0.1'],
+    ['metrics.port', broker_http_port, broker_http_port ~ '$', 'the playbooks use that port'],
+    ['listeners', listeners, has_ports, 'admin and the playbooks use ' ~ listeners],
+    ['advertised.listeners', listeners, has_ports, 'admin and the playbooks use ' ~ listeners],
+    ['default.replication.factor', replication_factor, factors, 'no topic could be created with that many replicas'],
+  ] + ([
+    ['sasl.enabled.mechanisms', 'SCRAM-SHA-512', '.*SCRAM-SHA-512', 'admin signs in with SCRAM-SHA-512'],
+    ['listener.name.clients.sasl.enabled.mechanisms', 'SCRAM-SHA-512', '.*SCRAM-SHA-512',
+      'admin signs in with SCRAM-SHA-512'],
+  ] if stage > 0 else []) + ([
+    ['super.users', 'User:ANONYMOUS', '.*User:ANONYMOUS', 'the clients of the plaintext port need User:ANONYMOUS'],
+  ] if stage == 3 and security_found | default(0) | int == 3 else []) -%}
+  {%- set _ = rows.append({'file': '/etc/naru/broker-' ~ broker_id ~ '.properties', 'key': key, 'default': value,
+    'keep': keep, 'value': broker_settings.get(key, value), 'reason': reason}) -%}
+  {%- endfor -%}
+  {{ rows }}
 
 service_name: naru-broker@{{ broker_id }}.service
 service_runtime_directory: broker-{{ broker_id }}

@@ -13,7 +13,7 @@ advertised_host: "{{ inventory_hostname }}"
 naru_uid: ""
 naru_gid: ""
 
-# Mount points or directories for data. They are assigned to the brokers in turn, and the coordinator uses the first.
+# Mount points or directories for data. The brokers receive them in turn, and a new coordinator uses the first.
 data_dirs: [/data/naru]
 # Empty devices to format and mount: [{device: /dev/disk/by-id/…, mount: /data/naru/disk1}]. No other device is
 # formatted. An entry for an instance store also needs `instance_store: true`.
@@ -60,6 +60,8 @@ restart_all: false
 allow_unlisted_nodes: false
 replace_ca: false
 reuse_security_dir: false
+give_up_dirs: []
+allow_settings: ""
 
 # An empty bind address covers IPv4 and IPv6. Nodes of earlier releases keep their address, so that they do not restart.
 all_interfaces: "{{ '' if naru_version is version('0.3.0', '>=') else '0.0.0.0' }}"

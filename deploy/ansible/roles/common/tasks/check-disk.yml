@@ -89,3 +89,31 @@
       {{ disk.mount }} on {{ inventory_hostname }} already has files, such as {{ common_hidden.stdout_lines
       | default([]) | first | default('') }}. Move them away, or mount {{ disk.device }} elsewhere.
     quiet: true
+
+# A volume that was replaced is gone, but one that is only unmounted still has the data of the nodes.
+- name: Look for the disk that belongs at the mount point
+  ansible.builtin.shell:
+    cmd: |
+      readlink -e "$(findmnt --fstab --evaluate --first-only --noheadings --output SOURCE --mountpoint "$mount")"
+  environment:
+    mount: "{{ disk.mount }}"
+  register: common_former
+  changed_when: false
+  check_mode: false
+  failed_when: false
+  when: common_mounted.stdout == ''
+
+- name: Check that the device does not displace another
+  ansible.builtin.assert:
+    that: common_former.stdout in ['', common_device.stdout]
+    fail_msg: >-
+      /etc/fstab on {{ inventory_hostname }} mounts {{ common_former.stdout | default('') }} at {{ disk.mount }}, but
+      format_disks names {{ disk.device }}. Correct format_disks. To replace that disk, first detach it or delete its
+      line in /etc/fstab.
+    quiet: true
+  when: common_mounted.stdout == ''
+
+- name: Record that the device is yet to be mounted
+  ansible.builtin.set_fact:
+    unmounted_disks: "{{ unmounted_disks | default({}) | combine({disk.mount: common_content.stdout != ''}) }}"
+  when: common_mounted.stdout == ''

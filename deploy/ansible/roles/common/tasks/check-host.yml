@@ -21,7 +21,7 @@
 - name: Measure the free space, and list the missing mounts
   ansible.builtin.shell:
     cmd: |
-      directory='{{ item }}'
+      directory=$(readlink -m -- {{ item | quote }})
       while [ ! -d "$directory" ]; do directory=$(dirname "$directory"); done
       df -Pm "$directory" | awk 'NR == 2 { print $4 }'
       while [ "$directory" != "$(dirname "$directory")" ]; do

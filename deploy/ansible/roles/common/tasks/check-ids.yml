@@ -1,4 +1,6 @@
 ---
+# With another id, the nodes of an installed host could no longer open their files. Changes nothing.
+
 - name: Read the ids of the user and the group naru
   ansible.builtin.command: getent {{ item.database }} naru
   loop:

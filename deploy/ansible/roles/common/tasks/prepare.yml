@@ -1,10 +1,6 @@
 ---
 # Creates the user, directories and system settings that the nodes of a host share.
 
-# With another id, the nodes of an installed host could no longer open their files.
-- name: Check that an existing user and group have the requested ids
-  ansible.builtin.import_tasks: check-ids.yml
-
 - name: Create the group naru
   ansible.builtin.group:
     name: naru
@@ -53,6 +49,11 @@
     owner: root
     group: naru
     mode: "0750"
+
+- name: Create the directories of the nodes, and record their disks
+  node_data:
+    action: prepare
+    nodes: "{{ node_dirs }}"
 
 - name: Copy the kernel settings
   ansible.builtin.copy:

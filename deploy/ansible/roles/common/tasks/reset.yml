@@ -10,6 +10,9 @@
   ansible.builtin.systemd:
     name: "{{ item.path | basename | regex_replace('^broker-', 'broker@') | regex_replace('^', 'naru-') }}.service"
     state: stopped
+  register: common_stopped
+  # A node that has never started has a directory, but may have no unit.
+  failed_when: common_stopped is failed and 'Could not find' not in common_stopped.msg
   loop: "{{ common_nodes.files }}"
   loop_control:
     label: "{{ item.path | basename }}"
@@ -26,6 +29,10 @@
   ansible.builtin.file:
     path: /var/lib/naru-check
     state: absent
+
+- name: Record that the data was deleted on purpose
+  node_data:
+    action: forget
 
 - name: Report the next step
   ansible.builtin.debug:

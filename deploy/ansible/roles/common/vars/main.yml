@@ -5,6 +5,8 @@ running_coordinators: >-
   {{ running_nodes | selectattr(2, 'eq', 'coordinator') | map('first') | select('in', groups.coordinators) | list }}
 running_brokers: >-
   {{ running_nodes | selectattr(2, 'eq', 'broker') | map('first') | select('in', groups.brokers) | unique | list }}
+# The bind addresses that include 127.0.0.1.
+loopback_hosts: (|0[.]0[.]0[.]0|::|\[::\]|127[.]0[.]0[.]1|localhost)$
 # Connection options for tools on a broker's host, before this run has changed the cluster.
 cluster_tool_options: >-
   --bootstrap-server {% for host in running_brokers[:3] -%}

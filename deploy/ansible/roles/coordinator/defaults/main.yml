@@ -1,7 +1,8 @@
 ---
 # Overrides the settings of the template. See docs/reference/coordinator-settings.md.
 coordinator_settings: {}
-coordinator_dir: "{{ data_dirs | first }}/coordinator"
+# A coordinator keeps its directory if data_dirs is reordered.
+coordinator_dir: "{{ coordinator_found.stdout | default(data_dirs | first ~ '/coordinator', true) }}"
 # Limits for the JavaScript heap, and for all memory including the page cache. An `auto` heap follows the host.
 coordinator_heap_mb: "{{ 'auto' if naru_version is version('0.6.0', '>=') else 400 }}"
 coordinator_memory_max: "{{ [768, ansible_facts.memtotal_mb | int // 10] | max }}M"

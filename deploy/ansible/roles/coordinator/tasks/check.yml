@@ -1,31 +1,18 @@
 ---
 # Checks that the data directory belongs to this coordinator. Changes nothing.
 
-- name: Read the node and cluster ids in {{ coordinator_dir }}
-  ansible.builtin.command: cat {{ coordinator_dir }}/meta.json
-  register: coordinator_meta
-  changed_when: false
-  check_mode: false
-  failed_when: false
-
 - name: Check that the data belongs to this coordinator
   ansible.builtin.assert:
     that:
       - (coordinator_meta.stdout | from_json).node_id == node_id | int
       - (coordinator_meta.stdout | from_json).cluster_id == cluster_name | string
     fail_msg: >-
-      {{ coordinator_dir }} on {{ inventory_hostname }} belongs to coordinator
+      {{ coordinator_data_dir }} on {{ inventory_hostname }} belongs to coordinator
       {{ (coordinator_meta.stdout | from_json).node_id }} of cluster
       '{{ (coordinator_meta.stdout | from_json).cluster_id }}', but the inventory specifies {{ node_id }} of
-      '{{ cluster_name }}'. Correct node_id or cluster_name, or change data_dirs.
+      '{{ cluster_name }}'. Correct node_id or cluster_name.
     quiet: true
   when: coordinator_meta.stdout != ''
-
-- name: Count the coordinators with data
-  ansible.builtin.set_fact:
-    coordinators_with_data: >-
-      {{ ansible_play_hosts | intersect(groups.coordinators) | map('extract', hostvars)
-         | rejectattr('coordinator_meta.stdout', 'equalto', '') | map(attribute='inventory_hostname') | list }}
 
 # The coordinators without data would elect a leader among themselves and start an empty cluster.
 - name: Check that a majority has not lost its data

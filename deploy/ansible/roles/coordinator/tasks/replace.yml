@@ -5,4 +5,4 @@
 - name: Copy the state of the other coordinators
   ansible.builtin.command:
     cmd: runuser -u naru -- /usr/local/naru/bin/naru coordinator replace --config /etc/naru/coordinator.properties
-    creates: "{{ omit if coordinator_rejoins | default(false) | bool else coordinator_dir ~ '/meta.json' }}"
+    creates: "{{ omit if coordinator_rejoins | default(false) | bool else coordinator_data_dir ~ '/meta.json' }}"

@@ -15,7 +15,8 @@
   ansible.builtin.shell:
     cmd: |
       ls -d /run/naru/coordinator /run/naru/broker-* {{ coordinator_restore_marker }}
-      find {{ coordinator_dir }} {{ data_dirs | map('regex_replace', '$', '/broker-*') | join(' ') }} -prune ! -empty
+      find {{ coordinator_data_dir }} {{ data_dirs | map('regex_replace', '$', '/broker-*') | join(' ') }} \
+        -prune ! -empty
   register: coordinator_occupied
   changed_when: false
   check_mode: false

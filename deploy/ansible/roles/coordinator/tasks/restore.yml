@@ -17,7 +17,7 @@
 - name: Record that a restore has begun
   ansible.builtin.shell:
     cmd: |
-      install -d -o naru -g naru -m 750 {{ coordinator_dir }}
+      install -d -o naru -g naru -m 750 {{ coordinator_data_dir }}
       install -o naru -g naru -m 640 /dev/null {{ coordinator_restore_marker }}
     creates: "{{ coordinator_restore_marker }}"
 

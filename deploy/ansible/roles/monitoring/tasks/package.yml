@@ -1,6 +1,17 @@
 ---
 # Installs and starts the program `monitoring_name` from its Debian package, which has the name of the unit.
 
+- name: List the programs that earlier runs have installed
+  ansible.builtin.import_tasks: installed.yml
+
+- name: Check that the package does not replace a release archive
+  ansible.builtin.assert:
+    that: monitoring_name ~ '-' not in monitoring_installed.stdout
+    fail_msg: >-
+      {{ monitoring_name }} on {{ inventory_hostname }} was installed from a release archive, whose unit would hide that
+      of the package. Restore monitoring_uses_packages=false.
+    quiet: true
+
 - name: Install the package of {{ monitoring_name }}
   ansible.builtin.apt:
     name: "{{ monitoring_program.unit }}"

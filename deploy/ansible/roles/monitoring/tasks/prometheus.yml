@@ -1,6 +1,22 @@
 ---
 # Installs and starts a Prometheus with the bundled configuration.
 
+- name: Look for a packaged Prometheus that no release archive has replaced
+  ansible.builtin.shell:
+    cmd: test -e /etc/default/prometheus && test ! -e /etc/systemd/system/prometheus.service
+  register: monitoring_packaged
+  changed_when: false
+  check_mode: false
+  failed_when: false
+
+- name: Check that Prometheus keeps its data
+  ansible.builtin.assert:
+    that: monitoring_uses_packages | bool or monitoring_packaged.rc != 0
+    fail_msg: >-
+      The packaged Prometheus on {{ inventory_hostname }} has its data in /var/lib/prometheus/metrics2, but a release
+      archive would use /var/lib/prometheus. Restore monitoring_uses_packages=true, or purge the package.
+    quiet: true
+
 # The package keeps a configuration that already exists. Writing the configuration first also lets a repeated run
 # recognize this Prometheus after an interruption. The operator's later changes to the file are kept.
 - name: Copy the configuration

@@ -25,6 +25,15 @@
         fail_msg: This cluster uses TLS and authentication. Remove security=plaintext from the inventory.
         quiet: true
 
+    # Nodes that are two stages apart cannot reach each other.
+    - name: Check that no stage is skipped
+      ansible.builtin.assert:
+        that: security_found | int < 0 or (security_stage | int - security_found | int) | abs <= 1
+        fail_msg: >-
+          This cluster is in security stage {{ security_found }}, but the inventory sets security_stage to
+          {{ security_stage }}. Remove that variable, and use secure.yml to change the stage.
+        quiet: true
+
     - name: Check that the release supports TLS
       ansible.builtin.assert:
         that: security_stage | int == 0 or naru_version is version('0.2.0', '>=')

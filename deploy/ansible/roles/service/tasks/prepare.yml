@@ -26,6 +26,13 @@
     fail_msg: Connect and the schema registry need a cluster of release 0.3.0 or later. Install it with site.yml.
     quiet: true
 
+- name: Check that the services keep their state
+  ansible.builtin.import_role:
+    name: common
+    tasks_from: check-settings
+  vars:
+    protected_settings: "{{ service_protected_settings }}"
+
 - name: Look for the archive of plugins
   ansible.builtin.stat:
     path: "{{ connect_plugins }}"

@@ -3,6 +3,18 @@
 service_is_secured: "{{ security_stage | int >= 3 }}"
 service_kinds: "{{ naru_services | dict2items | selectattr('value.members') | map(attribute='key') | list }}"
 service_plugins_dir: /usr/local/lib/naru-connect/{{ service_plugins.stat.checksum }}
+# The input of the common role's check-settings.yml. The services keep their state in these topics.
+service_protected_settings: >-
+  {%- set rows = [] -%}
+  {%- for kind, own, key, topic in [
+    ['connect', connect_settings, 'config.storage.topic', 'connect-configs'],
+    ['connect', connect_settings, 'offset.storage.topic', 'connect-offsets'],
+    ['schema-registry', schema_registry_settings, 'kafkastore.topic', '_schemas'],
+  ] if inventory_hostname in naru_services[kind].members -%}
+  {%- set _ = rows.append({'file': '/etc/naru-' ~ kind ~ '/service.properties', 'key': key, 'default': topic,
+    'value': (own or {}).get(key, topic), 'reason': 'the state of ' ~ kind ~ ' is in the first topic'}) -%}
+  {%- endfor -%}
+  {{ rows }}
 
 # Values derived from `service_kind`, which is connect or schema-registry.
 service_info: "{{ naru_services[service_kind] }}"
