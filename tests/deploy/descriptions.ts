@@ -24,8 +24,12 @@ export const descriptions: Descriptions = {
   monitoring: 'The files in deploy/monitoring, with a real Prometheus that scrapes a cluster',
   aws: 'aws-up.yml and aws-down.yml create, grow, repair and delete resources in moto, and change no foreign ones',
   'aws-hosts': 'All of aws-up.yml: a sign-in to the console, a further host, an unmounted volume and its alert',
+  'aws-edits': 'A change of each variable for AWS is refused or keeps all instances and volumes',
   hosts: 'The playbooks, applied over ssh to hosts that run systemd',
   mistakes: 'Lost hosts, foreign keys and --limit on running hosts, and the advice of the refusals. Not with --short',
   damage: 'A run stops at the first broker that loses its data, and continues after the revert. Not with --short',
+  disks: 'A move to other disks and a failed disk as in the manual, and unmounted or emptied disks. Not with --short',
+  edits: 'A change and a removal of each variable of site.yml is refused or keeps all records. Not with --short',
+  'edits-services': 'The same for the variables of connect.yml and monitoring.yml. Not with --short',
   upgrade: 'The upgrade of hosts from 0.1.0, and their migration to TLS and authentication. Not with --short',
 };

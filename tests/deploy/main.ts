@@ -63,7 +63,7 @@ await runCommand(async () => {
   for (const part of inShard(chosen, values.shard))
     all.push(...(await run(part, values.short ? 'short' : 'whole')).all);
   console.log();
-  for (const { name } of parts) console.log(`${name.padEnd(24)}${extentOf(name, all)}`);
+  for (const { name } of parts) console.log(`${name.padEnd(32)}${extentOf(name, all)}`);
   return summarize(all) ? 0 : 1;
 });
 

@@ -12,7 +12,17 @@ import type { Results } from '../part.ts';
 import type { Account } from './account.ts';
 import { createVolume, Machines } from './machines.ts';
 
-const tools = [...hostTools, 'losetup', 'promtool', 'prometheus-alertmanager', 'prometheus-node-exporter'];
+export const mirrorTools: readonly string[] = ['promtool', 'prometheus-alertmanager', 'prometheus-node-exporter'];
+/** The variables with which monitoring.yml installs from the mirror of `startWebServer`. */
+export const mirrorVariables: Readonly<Record<string, unknown>> = {
+  monitoring_mirror: `http://${controlAddress}`,
+  monitoring_uses_packages: false,
+  prometheus_version: '1',
+  alertmanager_version: '1',
+  node_exporter_version: '1',
+  grafana_version: '1',
+};
+const tools = [...hostTools, 'losetup', ...mirrorTools];
 const waitMs = 300_000;
 
 export async function checkDeployment(account: Account, world: World, results: Results): Promise<void> {
@@ -100,17 +110,12 @@ async function configure(account: Account, site: Site): Promise<void> {
     replication_factor: 1,
     naru_releases: (await buildReleases(false)).folder,
     alert_webhook_url: `http://${controlAddress}/alerts`,
-    monitoring_mirror: `http://${controlAddress}`,
-    monitoring_uses_packages: false,
-    prometheus_version: '1',
-    alertmanager_version: '1',
-    node_exporter_version: '1',
-    grafana_version: '1',
+    ...mirrorVariables,
   });
 }
 
 /** Starts the mirror and the webhook. Returns a function that returns what the webhook has received. */
-async function startWebServer(world: World): Promise<() => string> {
+export async function startWebServer(world: World): Promise<() => string> {
   const mirror = join(world.folder, 'mirror');
   const packed = await world.run([join(import.meta.dirname, 'mirror.sh'), mirror], { timeoutMs: waitMs });
   if (packed.status !== 0) throw new Error(`mirror.sh: ${packed.stderr}`);

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { type Age, type Ansible, installAnsible } from '../ansible/versions.ts';
+import { editResources } from '../edits/scenarios.ts';
 import { checkMachine, World } from '../hosts/world.ts';
 import type { Part, Results } from '../part.ts';
 import { Account, installMoto } from './account.ts';
@@ -13,9 +14,7 @@ export const parts: readonly Part[] = [
       name: age === 'oldest' ? 'aws' : 'aws-newest-ansible',
       run: (results, form) =>
         withAccount(results, age, async (account, world) => {
-          const key = join(world.folder, 'key');
-          await world.must('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', key);
-          account.variables.aws_ssh_key = key;
+          await addKey(account, world);
           await checkResources(account, form, results);
           if (form === 'whole') await checkBackupResources(account, results);
         }),
@@ -25,7 +24,21 @@ export const parts: readonly Part[] = [
     name: 'aws-hosts',
     run: (results) => withAccount(results, 'newest', (account, world) => checkDeployment(account, world, results)),
   },
+  {
+    name: 'aws-edits',
+    run: (results) =>
+      withAccount(results, 'newest', async (account, world) => {
+        await addKey(account, world);
+        await editResources(account, results);
+      }),
+  },
 ];
+
+async function addKey(account: Account, world: World): Promise<void> {
+  const key = join(world.folder, 'key');
+  await world.must('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', key);
+  account.variables.aws_ssh_key = key;
+}
 
 async function withAccount(
   results: Results,

@@ -1,7 +1,9 @@
 import { type Age, type Ansible, installAnsible } from '../ansible/versions.ts';
+import { editCluster, editServices } from '../edits/scenarios.ts';
 import type { Part, Results } from '../part.ts';
 import { Cluster } from './cluster.ts';
 import { checkDamage } from './damage.ts';
+import { checkDisks } from './disks.ts';
 import { hostTools, openSite } from './host.ts';
 import { debianImage } from './image.ts';
 import { checkMistakes } from './mistakes.ts';
@@ -9,6 +11,14 @@ import { Playbooks } from './playbooks.ts';
 import { buildReleases, earlier, type Releases } from './releases.ts';
 import { deploy, upgrade } from './scenarios.ts';
 import { checkMachine, World } from './world.ts';
+
+const wholeScenarios = {
+  mistakes: checkMistakes,
+  damage: checkDamage,
+  disks: checkDisks,
+  edits: editCluster,
+  'edits-services': editServices,
+};
 
 /** Each scenario runs with the oldest and with the newest ansible-core. */
 export const parts: readonly Part[] = (['oldest', 'newest'] as const).flatMap((age): Part[] => {
@@ -18,18 +28,14 @@ export const parts: readonly Part[] = (['oldest', 'newest'] as const).flatMap((a
       name: `hosts${suffix}`,
       run: (results, form) => inFreshHosts(results, age, (cluster) => deploy(cluster, form, results)),
     },
-    {
-      name: `mistakes${suffix}`,
-      async run(results, form) {
-        if (form === 'whole') await inFreshHosts(results, age, (cluster) => checkMistakes(cluster, results));
-      },
-    },
-    {
-      name: `damage${suffix}`,
-      async run(results, form) {
-        if (form === 'whole') await inFreshHosts(results, age, (cluster) => checkDamage(cluster, results));
-      },
-    },
+    ...Object.entries(wholeScenarios).map(
+      ([name, scenario]): Part => ({
+        name: `${name}${suffix}`,
+        async run(results, form) {
+          if (form === 'whole') await inFreshHosts(results, age, (cluster) => scenario(cluster, results));
+        },
+      }),
+    ),
     // Upgrades a plaintext cluster of release 0.1.0 to the current version with TLS and authentication.
     {
       name: `upgrade${suffix}`,
