@@ -56,6 +56,13 @@ test('a partition that no wait can protect is a warning, once all of its other r
   expect(answer(1)).toMatchObject({ canRestart: true, warnings: { length: 2 } });
 });
 
+test('a partition without a leader does not block the restart that may repair it, once its brokers run', async () => {
+  await partition('orders', [1, 2, 3], []);
+  expect(answer(1)).toMatchObject({ canRestart: true, warnings: [expect.stringMatching('orders-0: .*no leader')] });
+  cluster.kill(3);
+  expect(answer(1).reasons).toEqual([expect.stringMatching('waiting for broker 3 to start')]);
+});
+
 test('a topic that is being deleted and partitions on other brokers do not matter', async () => {
   await partition('elsewhere', [2, 3], [2]);
   expect(answer(1)).toEqual({ canRestart: true, reasons: [], warnings: [] });

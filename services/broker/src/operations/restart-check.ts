@@ -1,6 +1,7 @@
 import type { RestartScope } from '@naru/http';
 import { hostsOf } from '../metadata/hosts.ts';
 import { isAlive, type MetadataImage, type TopicImage } from '../metadata/metadata-image.ts';
+import { noLeader } from '../metadata/partition-state.ts';
 import { type ReplicaSet, replicaSetOf } from '../metadata/set-aside.ts';
 import { standingOf } from '../metadata/standing.ts';
 import { linesOf, type PartitionNote, waitsFor } from './partition-notes.ts';
@@ -73,6 +74,10 @@ function* partitionsOn({ image }: RestartView, { ids }: Outage): Iterable<readon
  */
 function check({ image }: RestartView, outage: Outage, name: string, minIsr: number, partition: ReplicaSet): Finding[] {
   const { replicas, isr } = partition;
+  // No replica can catch up without a leader, and a restart with the right data directory may be the repair.
+  const hasCandidate = partition.leader !== noLeader || isr.some((member) => isAlive(image, member));
+  if (!hasCandidate && replicas.every((id) => image.brokers.get(id)?.stopping === false))
+    return [{ name, kind: 'stops', text: 'there is no leader, although all brokers with a replica run' }];
   const others = replicas.filter((id) => !outage.ids.includes(id));
   if (others.length < Math.min(minIsr, replicas.length - 1)) {
     const text = `${replicas.length - others.length} of ${replicas.length} replicas are on this host`;
