@@ -19,10 +19,8 @@ export interface Baseline {
   readonly cluster?: {
     readonly id: string;
     readonly writable: readonly string[];
-    readonly leaderless: readonly string[];
     readonly underReplicated: readonly string[];
   };
-  /** The directories in which the node had data. */
   readonly directories?: readonly Directory[] | undefined;
   /** An earlier run has recorded it, so other faults may have occurred since. */
   readonly isResumed?: boolean;
@@ -42,16 +40,14 @@ export async function recordBaseline(probe: Probe, node?: string): Promise<Basel
   const failure = [state, found].find((each) => each instanceof CommandError);
   if (failure !== undefined)
     remark(`The state before ${node ? `the restart of ${nameOf(node)}` : 'the run'} is unknown: ${failure.message}`);
-  const hasData = ({ partitions }: Directory): boolean => partitions.length > 0 || brokerIdOf(node) === undefined;
-  const directories = found instanceof CommandError ? undefined : found?.filter(hasData);
+  const directories = found instanceof CommandError ? undefined : found;
   if (state instanceof CommandError) return { node, directories };
   const { id, partitions } = state;
-  const [writable = [], leaderless = [], underReplicated = []] = [
+  const [writable = [], underReplicated = []] = [
     partitions.filter(({ acceptsWrites }) => acceptsWrites),
-    partitions.filter(({ hasLeader }) => !hasLeader),
     partitions.filter(isUnderReplicated),
   ].map((list) => list.map(({ name }) => name));
-  return { node, directories, cluster: { id, writable, leaderless, underReplicated } };
+  return { node, directories, cluster: { id, writable, underReplicated } };
 }
 
 /** Returns undefined for a text that is not a stored baseline. */

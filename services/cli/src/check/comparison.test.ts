@@ -24,7 +24,12 @@ interface Case {
 
 function probeOf(state: () => State): Probe {
   const run = async (...words: string[]): Promise<string> => outputOf(words.join(' '), state()) ?? '';
-  return { tool: run, read: run, coordinatorDirectory: async () => state().dataDir ?? '/data/c' };
+  return {
+    tool: run,
+    read: run,
+    modifiedAt: async (path) => Number(await run('stat -c', path)),
+    coordinatorDirectory: async () => state().dataDir ?? '/data/c',
+  };
 }
 
 async function check(node: string | undefined, each: Case): Promise<void> {
@@ -102,6 +107,12 @@ test.each(
       before: { ...elsewhere, ...leaderless },
       after: {},
       result: /^success 0s WARNING: broker 1 has returned/,
+    },
+    'a return that loses a partition': { before: elsewhere, after: leaderless, result: /^failure 0s .*single-0/ },
+    'an earlier directory that was in use is no return': {
+      before: { directories: { '/data/a': 'A', ...elsewhere.directories } },
+      after: {},
+      result: /^failure 0s /,
     },
     'a leader that returns': { after: leaderless, later: {}, result: /^success 6s waiting: .*single-0\. $/ },
     'a leader that does not': {

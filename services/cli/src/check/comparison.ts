@@ -51,7 +51,8 @@ export async function compare(
     throw damage(before, [`The brokers now serve the cluster ${now.id} instead of ${cluster.id}.`]);
   if (node === undefined) return compareRun(probe, before, now as ClusterState, givenUp.length > 0);
 
-  const left = (before.directories ?? []).filter((old) => used?.every((each) => !isSame(old, each)));
+  const hadData = ({ partitions }: Directory): boolean => partitions.length > 0 || brokerIdOf(node) === undefined;
+  const left = (before.directories ?? []).filter((old) => hadData(old) && used?.every((each) => !isSame(old, each)));
   const isGivenUp = ({ path }: Directory): boolean =>
     givenUp.some((parent) => `${path}/`.startsWith(parent.replace(/\/*$/, '/')));
   const excused = new Set(left.filter(isGivenUp).flatMap(({ partitions }) => partitions));
@@ -60,8 +61,9 @@ export async function compare(
   if (abandoned.length > 0) {
     const text = abandoned.map((each) => abandonment(each, used ?? [])).join(' ');
     const paths = left.map(({ path }) => path);
-    if (lost.length > 0 || !hasRepaired(before, now)) throw damage(before, [text, ...rejections(lost)], paths);
-    remark(`WARNING: ${nameOf(node)} has returned to the data of partitions without a leader. ${text}`);
+    if (lost.length > 0 || !hasReturned(before, used ?? [], abandoned))
+      throw damage(before, [text, ...rejections(lost)], paths);
+    remark(`WARNING: ${nameOf(node)} has returned to an earlier directory. ${text}`);
   }
   return lost.length === 0 ? undefined : pending(before, rejections(lost));
 }
@@ -85,13 +87,10 @@ function lostPartitions({ node, cluster, isResumed }: Baseline, now: ClusterStat
   return lost.filter(({ replicas, isr, hasLeader }) => replicas.includes(id) && !(hasLeader && isr.includes(id)));
 }
 
-/** The revert of a wrong directory also leaves a directory, but gives partitions of this broker their leader back. */
-function hasRepaired({ node, cluster }: Baseline, now: ClusterState | undefined): boolean {
-  const leaderless = new Set(cluster?.leaderless);
-  const id = brokerIdOf(node) ?? -1;
-  return (now?.partitions ?? []).some(
-    ({ name, hasLeader, isr }) => leaderless.has(name) && hasLeader && isr.includes(id),
-  );
+/** The revert of a wrong directory also leaves a directory with data, but for one that the broker has used earlier. */
+function hasReturned({ directories = [] }: Baseline, used: readonly Directory[], left: readonly Directory[]): boolean {
+  const added = used.filter((each) => !directories.some((old) => isSame(old, each)));
+  return added.some(({ since = Number.POSITIVE_INFINITY }) => left.every((old) => since < (old.since ?? 0)));
 }
 
 /** The end of a run, which also covers the nodes that were started instead of restarted. */

@@ -8,6 +8,8 @@ export interface Probe {
   tool(...words: string[]): Promise<string>;
   /** Reads a file on the machine of the node. */
   read(path: string): Promise<string>;
+  /** When such a file was last written, in seconds since the epoch. */
+  modifiedAt(path: string): Promise<number>;
   /** The `data.dir` of the node, if it is a coordinator whose settings are known. */
   coordinatorDirectory(): Promise<string | undefined>;
 }
@@ -26,6 +28,8 @@ export interface Directory {
   readonly path: string;
   /** The `directory.id` of a broker, which survives a copy to another path. */
   readonly id?: string | undefined;
+  /** When the broker began to use it, in seconds since the epoch. */
+  readonly since?: number | undefined;
   readonly partitions: readonly string[];
 }
 
@@ -94,9 +98,18 @@ export async function observeDirectories(probe: Probe, node: string | undefined)
   if (logDirs === undefined) throw new CommandError(`'naru log-dirs' has printed no directories of broker ${broker}`);
   const directories: Directory[] = [];
   for (const { logDir: path, partitions } of logDirs.filter(({ error }) => error === null)) {
-    const meta = await probe.read(`${path}/meta.properties`).catch(unanswered);
+    const file = `${path}/meta.properties`;
+    const [meta, time] = await Promise.all([
+      probe.read(file).catch(unanswered),
+      probe.modifiedAt(file).catch(unanswered),
+    ]);
     const id = typeof meta === 'string' ? /^directory\.id=(\S+)/m.exec(meta)?.[1] : undefined;
-    directories.push({ path, id, partitions: partitions.flatMap((each) => (each.isFuture ? [] : each.partition)) });
+    directories.push({
+      path,
+      id,
+      since: typeof time === 'number' ? time : undefined,
+      partitions: partitions.flatMap((each) => (each.isFuture ? [] : each.partition)),
+    });
   }
   return directories;
 }

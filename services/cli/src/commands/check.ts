@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bootstrapFlags } from '../bootstrap.ts';
@@ -96,11 +96,15 @@ function localProbe(values: Values): Probe {
           error === null ? done(stdout) : reject(new CommandError(stderr.trim() || `'naru ${words[0]}' has not ended`)),
         );
       }),
-    read: (path) =>
-      readFile(path, 'utf8').catch((cause: Error) => Promise.reject(new CommandError(cause.message, { cause }))),
+    read: (path) => readFile(path, 'utf8').catch(unreadable),
+    modifiedAt: (path) => stat(path).then(({ mtimeMs }) => mtimeMs / 1000, unreadable),
     coordinatorDirectory: async () => {
       const path = readPropertiesFile(values.config)['data.dir'];
       return path && resolve(path);
     },
   };
+}
+
+function unreadable(cause: Error): never {
+  throw new CommandError(cause.message, { cause });
 }

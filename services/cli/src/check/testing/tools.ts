@@ -5,7 +5,7 @@ export interface Described {
   readonly id?: string;
   /** For each topic with one partition, `LEADER REPLICAS ISR`, and optionally the replicas that are being added. */
   readonly topics?: Readonly<Record<string, string>>;
-  /** For each directory of a broker, its id and the partitions in it. The id `offline` marks a failed one. */
+  /** For each directory, its id and its partitions. A later letter is a newer id, and `offline` marks a failure. */
   readonly directories?: Readonly<Record<string, string>>;
   readonly running?: string;
   /** The error of every tool. */
@@ -19,7 +19,7 @@ export const healthy: Required<Omit<Described, 'silence'>> = {
   running: '123',
 };
 
-/** Returns the output of a tool or of `cat`, or undefined for another command. `min.insync.replicas` is 2. */
+/** Returns the output of a tool, `cat` or `stat`, or undefined for another command. `min.insync.replicas` is 2. */
 export function outputOf(line: string, described: Described): string | undefined {
   const { id, topics, directories, running, silence } = { ...healthy, ...described };
   const partitions = Object.entries(topics).map(([name, text]) => {
@@ -36,13 +36,15 @@ export function outputOf(line: string, described: Described): string | undefined
       partitions: names.map((partition) => ({ partition })),
     };
   });
+  const directory = logDirs.find(({ logDir }) => line.includes(`${logDir}/`));
   const outputs = {
     'cluster-id': `Cluster ID: ${id}\n`,
     'list-endpoints': [...running].map((each) => `${each} host\n`).join(''),
     '--under-min-isr': partitions.flatMap(({ isShort, line }) => (isShort ? line : [])).join(''),
     'topics --describe': partitions.map(({ line }) => line).join(''),
     'log-dirs': JSON.stringify({ brokers: [{ logDirs }] }),
-    'meta.properties': `directory.id=${logDirs.find(({ logDir }) => line.includes(`${logDir}/`))?.id}\n`,
+    'stat -c': `${directory?.id?.charCodeAt(directory.id.length - 1)}`,
+    'meta.properties': `directory.id=${directory?.id}\n`,
   };
   const output = Object.entries(outputs).find(([words]) => line.includes(words))?.[1];
   if (output !== undefined && silence !== undefined) throw new CommandError(silence);
