@@ -11,7 +11,7 @@ const name = 'naru-apply';
 /** Names the kustomization until its Job has succeeded. A plain `kubectl apply` removes it, and creates the Job. */
 const dueAnnotation = 'naru/job-due';
 const deleted = `the Job ${name} was deleted before its result was known`;
-const remove = ['delete', 'job', name, '--ignore-not-found', '--cascade=foreground'];
+const remove = ['job', name, '--ignore-not-found', '--cascade=foreground'];
 /** The `backoffLimit` of the manifest. Kubernetes doubles the delay before each retry. */
 const retriesMax = 6;
 const firstRetryMs = 10_000;
@@ -44,13 +44,13 @@ export function dueKustomization(brokers: StatefulSet): string | undefined {
 /** Runs the Job and prints its log. A Job cannot be changed, so none is left in the way of a later `kubectl apply`. */
 export async function runApplyJob(target: Target, job: Job, brokers: StatefulSet): Promise<void> {
   const { kubectl } = target;
-  await kubectl.call(remove);
+  await kubectl.delete(remove);
   // The cluster is ready, so retries would only delay the report of a mistake in the file.
   await kubectl.call(['create', '-f', '-'], { ...job, spec: { ...job.spec, backoffLimit: 0 } });
   const end = await awaitEnd(target, readState);
   if (end === 'absent') throw new CommandError(deleted);
   const log = await logOf(kubectl, end);
-  await kubectl.call(remove);
+  await kubectl.delete(remove);
   if (end === 'failed') throw new CommandError(log);
   report(log);
   await patch(kubectl, brokers, { metadata: { annotations: { [dueAnnotation]: null } } });
@@ -75,7 +75,7 @@ export async function followApplyJob(target: Target): Promise<void> {
   const log = await logOf(kubectl, end);
   if (end === 'succeeded') return report(log);
   throw new CommandError(
-    `${log}\nDelete the Job, and apply the corrected manifests:${kubectlCommand(kubectl, ...remove)}`,
+    `${log}\nDelete the Job, and apply the corrected manifests:${kubectlCommand(kubectl, 'delete', ...remove)}`,
   );
 }
 

@@ -66,6 +66,14 @@ export class Kubectl {
     return this.call(args, input).catch(asKubectlError);
   }
 
+  /** Asks no question, even if the user's kuberc enables that. Releases of kubectl before 1.29 lack the flag. */
+  async delete(args: readonly string[], input?: object): Promise<void> {
+    const result = await this.attempt(['delete', ...args, '--interactive=false'], input);
+    if (typeof result === 'string') return;
+    if (!result.message.includes('unknown flag: --interactive')) throw result;
+    await this.call(['delete', ...args], input);
+  }
+
   /** Returns those of the requested objects that exist. */
   async get<T extends KubernetesObject>(...selection: string[]): Promise<T[]> {
     return objectsIn(await this.call(['get', ...selection, '--ignore-not-found', '--output=json']));

@@ -68,8 +68,10 @@ async function apply(kubectl: Kubectl, objects: readonly KubernetesObject[], ...
   );
   const small = objects.filter((each) => !large.includes(each) && !isApplyJob(each));
   const send = (items: readonly KubernetesObject[], ...own: string[]): Promise<string> =>
-    kubectl.call(['apply', ...flags, ...own, '-f', '-'], { apiVersion: 'v1', kind: 'List', items });
-  return [await send(small), large.length === 0 ? '' : await send(large, '--server-side', '--force-conflicts')];
+    kubectl.call(['apply', ...flags, '-f', '-', ...own], { apiVersion: 'v1', kind: 'List', items });
+  // The user's kuberc may have other defaults.
+  const applied = await send(small, '--server-side=false', '--force-conflicts=false');
+  return [applied, large.length === 0 ? '' : await send(large, '--server-side', '--force-conflicts')];
 }
 
 function immutableAdvice(

@@ -179,7 +179,7 @@ function stateOf(role: Role, pod: Pod | undefined): [NodeState, string] {
 export async function deletePod(kubectl: Kubectl, { name, pod }: Node, graceSeconds?: number): Promise<void> {
   const options = { preconditions: { uid: pod?.metadata.uid }, gracePeriodSeconds: graceSeconds };
   const path = `/api/v1/namespaces/${kubectl.namespace}/pods/${name}`;
-  await kubectl.call(['delete', '--raw', path, '-f', '-'], { apiVersion: 'v1', kind: 'DeleteOptions', ...options });
+  await kubectl.delete(['--raw', path, '-f', '-'], { apiVersion: 'v1', kind: 'DeleteOptions', ...options });
 }
 
 /** Fails if the PodDisruptionBudget is used up, which keeps a concurrent drain from stopping a second node. */
