@@ -10,6 +10,8 @@ export const descriptions: Descriptions = {
   'kubernetes-lifecycle':
     'An upgrade from 0.6.0, a lost machine, full volumes, a renewal, and a copy through an export',
   'kubernetes-rollout': 'Rollouts with a wrong setting, an interruption, a new volume, and kubectl apply',
+  'kubernetes-damage':
+    "A rollout stops at the first node on a wrong directory, also with a user's defaults for kubectl",
   'kubernetes-scaling': 'From five brokers to three as the refusals advise, and other counts of coordinators',
   'kubernetes-resume': 'Refused, failed and interrupted rollouts, which their advice completes',
   'kubernetes-gitops': 'Manifests that another tool applies or reverts, a shutdown, and a file of 2,000 topics',

@@ -6,6 +6,7 @@ import { kustomizations, type Manifest, render, renderOwn, stepsToTls } from './
 import { checkFlux } from './manifests-in-flux.ts';
 import { rules } from './rules.ts';
 import { accepted } from './scenarios/accepted.ts';
+import { damage } from './scenarios/damage.ts';
 import { gitops } from './scenarios/gitops.ts';
 import { install } from './scenarios/install.ts';
 import { laptop } from './scenarios/laptop.ts';
@@ -28,6 +29,7 @@ export const scenarioParts: readonly Part[] = [
   accepted,
   lifecycle,
   rollout,
+  damage,
   scaling,
   secrets,
   sharing,

@@ -1,4 +1,5 @@
 import { isHost } from '../certificates/request.ts';
+import { consentFlags, directoriesToGiveUp } from '../check/comparison.ts';
 import type { Command } from '../command.ts';
 import { type FlagValues, parseFlags, rejectFlags, UsageError, wholeNumber } from '../flags.ts';
 import { type Again, againWith, whileInterruptible } from '../kubernetes/advice.ts';
@@ -15,6 +16,8 @@ const flags = {
   context: { kind: 'value', value: 'name', doc: "A context of kubectl (default: kubectl's current context)" },
   timeout: { kind: 'value', value: 'duration', doc: 'How long to wait for one pod, such as 90s or 2h (default: 30m)' },
   restart: { kind: 'switch', doc: 'rollout: also restart the pods that are up to date' },
+  'give-up': { ...consentFlags['give-up'], doc: 'rollout: nodes may leave their data in these directories behind' },
+  'accept-damage': { kind: 'switch', doc: 'rollout: continue although the damage of an earlier rollout remains' },
   force: { kind: 'switch', doc: 'stop: also if this interrupts the cluster' },
   dir: { kind: 'value', value: 'directory', doc: 'secrets: the local copy of the Secrets (default: certificates)' },
   reuse: { kind: 'switch', doc: "secrets: use the passwords and keys in another cluster's --dir, as for a restore" },
@@ -56,9 +59,13 @@ const actions: Readonly<Record<string, Action>> = {
     },
   },
   rollout: {
-    flags: ['restart', 'timeout'],
+    flags: ['restart', 'timeout', 'give-up', 'accept-damage'],
     operandsMax: 1,
-    run: (target, [directory], { restart }) => rollOut(target, directory, restart),
+    run: (target, [directory], values) =>
+      rollOut(target, directory, values.restart, {
+        givenUp: directoriesToGiveUp(values['give-up']),
+        acceptsDamage: values['accept-damage'],
+      }),
   },
   stop: {
     flags: ['force', 'timeout'],

@@ -1,21 +1,12 @@
-// The metrics need no password and little memory, so a tool runs in a broker's container only if they cannot tell.
 import { CommandError } from '../command.ts';
-import { isForbidden, type Kubectl } from './kubectl.ts';
+import type { Kubectl } from './kubectl.ts';
 import type { Node } from './nodes.ts';
 import { runScript } from './restart-check.ts';
-import { graceMs, type Trouble } from './waiting.ts';
 
 const gauges = {
   replicas: 'naru_partitions|naru_offline_replicas',
   controllers: 'kafka_controller_kafkacontroller_activecontrollercount',
-  leaderless: 'kafka_controller_kafkacontroller_offlinepartitionscount',
-  underReplicated: 'kafka_server_replicamanager_underreplicatedpartitions',
-  underMinIsr: 'kafka_server_replicamanager_underminisrpartitioncount',
-  slow: 'naru_slow_broker_seconds',
 } as const;
-
-/** A broker that was slow only while it started returns within this time. */
-const slowGraceMs = 15_000;
 
 const script = `
 http.get(url + '/metrics', (input) => {
@@ -23,45 +14,28 @@ http.get(url + '/metrics', (input) => {
   readline.createInterface({ input }).on('line', (line) => /^(${Object.values(gauges).join('|')})[ {]/.test(line) && console.log(line));
 }).on('error', (error) => fail(error.message));`;
 
-/** Returns the lines of `gauges` of some brokers. */
-async function readGauges(kubectl: Kubectl, brokers: readonly Node[]): Promise<string | Trouble> {
-  const unready = brokers.find(({ state }) => state !== 'ready');
-  if (unready !== undefined) return { text: unready.description };
+/** Returns the sum of a gauge of some brokers, or undefined if one of them cannot tell. */
+async function sumOf(
+  kubectl: Kubectl,
+  brokers: readonly Node[],
+  gauge: keyof typeof gauges,
+): Promise<number | undefined> {
+  if (brokers.some(({ state }) => state !== 'ready')) return undefined;
   const pages = await Promise.all(brokers.map((node) => runScript(kubectl, node, script)));
-  for (const [index, page] of pages.entries()) {
-    if (typeof page === 'string' && page.includes('naru_partitions')) continue;
-    const cause = typeof page === 'string' ? 'its metrics lack them' : page.message;
-    const text = `the partitions of ${brokers[index]?.name} cannot be verified: ${cause}`;
-    return { text, toleratedAfterMs: isForbidden(cause) ? 0 : graceMs };
-  }
-  return pages.join('');
-}
-
-function sumOf(lines: string, gauge: keyof typeof gauges): number {
-  const matches = [...lines.matchAll(new RegExp(`^(?:${gauges[gauge]}) (\\d+)`, 'gm'))];
+  if (!pages.every((page) => typeof page === 'string' && page.includes('naru_partitions'))) return undefined;
+  const matches = [...pages.join('').matchAll(new RegExp(`^(?:${gauges[gauge]}) (\\d+)`, 'gm'))];
   return matches.reduce((sum, [, value]) => sum + Number(value), 0);
 }
 
-/** Returns undefined if every partition has a leader and all its replicas are in sync. */
-export async function partitionTrouble(kubectl: Kubectl, brokers: readonly Node[]): Promise<Trouble | undefined> {
-  const lines = await readGauges(kubectl, brokers);
-  if (typeof lines !== 'string') return lines;
-  const sum = (gauge: keyof typeof gauges): number => sumOf(lines, gauge);
-  if (sum('controllers') === 0) return { text: 'the brokers have no controller' };
-  if (sum('leaderless') > 0) return { text: `partitions without a leader: ${sum('leaderless')}` };
-  if (sum('underReplicated') === 0) return undefined;
-  if (sum('underMinIsr') > 0) return { text: `partitions below min.insync.replicas: ${sum('underMinIsr')}` };
-  // The partitions work. A new volume may need hours to catch up, and a slow broker returns only after a repair.
-  const text = `under-replicated partitions: ${sum('underReplicated')}`;
-  const slow = /broker="(\d+)"/.exec(lines)?.[1];
-  if (slow === undefined) return { text, toleratedAfterMs: graceMs };
-  return { text: `broker ${slow} is set aside as slow; ${text}`, toleratedAfterMs: slowGraceMs };
+/** Unlike `/readyz`, the readiness probe of a pod ignores the conditions that all brokers share. */
+export async function lacksController(kubectl: Kubectl, brokers: readonly Node[]): Promise<boolean> {
+  return (await sumOf(kubectl, brokers, 'controllers')) === 0;
 }
 
 /** Returns undefined if the broker cannot tell. */
 export async function hasReplicas(kubectl: Kubectl, broker: Node): Promise<boolean | undefined> {
-  const lines = await readGauges(kubectl, [broker]);
-  return typeof lines === 'string' ? sumOf(lines, 'replicas') > 0 : undefined;
+  const count = await sumOf(kubectl, [broker], 'replicas');
+  return count === undefined ? undefined : count > 0;
 }
 
 /** Returns the ids of all brokers to which a partition is assigned, including those that do not run. */

@@ -2,6 +2,7 @@
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { outputOf } from '../check/testing/tools.ts';
 import { command } from '../commands/kubernetes.ts';
 import { Kubectl, KubectlError } from './kubectl.ts';
 import { roles } from './nodes.ts';
@@ -9,8 +10,9 @@ import { roles } from './nodes.ts';
 /** How a cluster differs from a healthy one whose pods are up to date. */
 interface Cluster {
   readonly isNew?: boolean;
-  readonly metrics?: string;
-  readonly replicas?: string;
+  /** The leader, the replicas and the ISR of a partition. */
+  readonly partition?: string;
+  readonly controllers?: number;
   /** The calls of kubectl that fail, and their error. */
   readonly forbidden?: RegExp;
   readonly error?: string;
@@ -61,7 +63,7 @@ function workers({ readyWorkers = 2, workerStrategy }: Cluster): object {
 }
 
 function respond(line: string, cluster: Cluster): string | object[] {
-  const { job, attempts = [], listedUser, metrics = '', replicas = '1,2,3' } = cluster;
+  const { job, attempts = [], listedUser, partition = '1 1,2,3 1,2,3', controllers = 1 } = cluster;
   if (cluster.forbidden?.test(line)) throw new KubectlError(cluster.error ?? 'Error from server (Forbidden)');
   const metadata = { name: 'naru-apply' };
   const file = { kind: 'ConfigMap', metadata, data: { 'cluster.yaml': `users: [name: ${listedUser}]` } };
@@ -78,10 +80,13 @@ function respond(line: string, cluster: Cluster): string | object[] {
       { metadata: { name: 'naru-admin' }, data: { password: btoa('first') } },
       { metadata: { name: 'naru-users' }, data: { admin: btoa('second') } },
     ],
-    '/metrics': `naru_partitions 1\nkafka_controller_kafkacontroller_activecontrollercount 1\n${metrics}`,
-    '--describe': `\tReplicas: ${replicas}`,
+    '/metrics': `naru_partitions 1\nkafka_controller_kafkacontroller_activecontrollercount ${controllers}\n`,
   };
-  return Object.entries(responses).find(([call]) => line.includes(call))?.[1] ?? '';
+  return (
+    Object.entries(responses).find(([call]) => line.includes(call))?.[1] ??
+    outputOf(line, { topics: { partition } }) ??
+    ''
+  );
 }
 
 async function check(_: string, { cluster, later, args = ['my-cluster'], result }: Case): Promise<void> {
@@ -94,7 +99,7 @@ async function check(_: string, { cluster, later, args = ['my-cluster'], result 
     });
   vi.spyOn(Kubectl.prototype, 'call').mockImplementation(async (words) => {
     const line = words.join(' ');
-    if (line === 'apply -f -') isNew = false;
+    if (line.startsWith('apply -f -')) isNew = false;
     const items = respond(line, { ...cluster, ...(Date.now() > 5_000 && later), isNew });
     return typeof items === 'string' ? items : JSON.stringify({ items });
   });
@@ -118,30 +123,37 @@ afterEach(() => {
   syncBuiltinESMExports();
 });
 
-const behind = 'kafka_server_replicamanager_underreplicatedpartitions 1\n';
-const slow = `${behind}naru_slow_broker_seconds{broker="2",host="b2"} 0.2\n`;
+const behind = '1 1,2,3 1,2';
+const inSync = '1 1,2,3 1,2,3';
 const clean = /^success 0m (?!.*WARNING)/;
 
 test.each(
   Object.entries<Case>({
-    'a replica that catches up': { cluster: { metrics: behind }, later: { metrics: '' }, result: clean },
+    'a replica that catches up': { cluster: { partition: behind }, later: { partition: inSync }, result: clean },
     'a replica that stays behind': {
-      cluster: { metrics: behind },
-      result: /^success 2m .*WARNING: under-repl.*doctor/,
+      cluster: { partition: behind },
+      result: /^success 0m .*WARNING: Under-repl.*doctor/,
     },
-    'a slow broker': { cluster: { metrics: slow }, result: /^success 0m .*WARNING: broker 2 is set aside/ },
-    'rejected writes': {
-      cluster: { metrics: `${slow}kafka_server_replicamanager_underminisrpartitioncount 1\n` },
+    'a partition that had no leader': { cluster: { partition: 'none 1 1' }, result: /^success 0m .*WARNING.*a leader/ },
+    'rejected writes after a change by Kubernetes': {
+      cluster: { partition: '1 1,2,3 1' },
+      args: [],
       result: /^failure 5m .*min.insync.replicas/,
     },
-    'no leader': {
-      cluster: { metrics: 'kafka_controller_kafkacontroller_offlinepartitionscount 1\n' },
+    'no leader after a change by Kubernetes': {
+      cluster: { partition: 'none 1 1' },
+      args: [],
       result: /^failure 5m .*without a leader/,
     },
-    'a removed broker': { cluster: { metrics: slow }, later: { replicas: '1,2,4' }, result: /^failure 0m .*drain 4/ },
+    'no controller': { cluster: { controllers: 0 }, result: /^failure 5m .*no controller/ },
+    'a removed broker': {
+      cluster: { partition: behind },
+      later: { partition: '1 1,2,4 1,2' },
+      result: /^failure 0m .*drain 4/,
+    },
     'a policy against exec': {
       cluster: { forbidden: /^exec/, error: 'denied' },
-      result: /^success 2m .*WARNING.*denied/,
+      result: /^success 0m .*WARNING.*denied/,
     },
     'a role without exec': { cluster: { forbidden: /^exec/ }, result: /^success 0m .*WARNING.*verified.*Forbidden/ },
   }),
@@ -202,8 +214,8 @@ test.each([
   ['a reverted restart', restartedIn('2020'), {}, '--restart', undone],
 ])('a concurrent change: %s', (name, template, changed, arg, result) =>
   check(name, {
-    cluster: { metrics: behind, template },
-    later: { metrics: '', template: changed },
+    cluster: { partition: behind, template },
+    later: { partition: inSync, template: changed },
     args: [arg],
     result,
   }),

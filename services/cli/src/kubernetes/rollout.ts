@@ -1,6 +1,7 @@
 import { CommandError } from '../command.ts';
 import { naruCommand, whileInterruptible } from './advice.ts';
 import { dueKustomization, followApplyJob, isApplyJob, runApplyJob } from './apply-job.ts';
+import { ChangeCheck, type Consent } from './change-check.ts';
 import type { Kubectl, KubernetesObject } from './kubectl.ts';
 import { applyManifests, render, tryManifests } from './manifests.ts';
 import { nextStep } from './next-step.ts';
@@ -46,10 +47,15 @@ interface Progress {
  * Applies a kustomization, and replaces the outdated pods one at a time. A StatefulSet cannot do that safely: it
  * ignores disruption budgets, unready pods with lower ordinals, and replicas that are not in sync.
  */
-export async function rollOut(target: Target, directory: string | undefined, restartsAll: boolean): Promise<void> {
+export async function rollOut(
+  target: Target,
+  directory: string | undefined,
+  restartsAll: boolean,
+  consent: Consent,
+): Promise<void> {
   const progress: Progress = { state: 'Nothing was changed.', command: target.again() };
   const work = async (): Promise<void> =>
-    execute(target, await check(target.kubectl, directory, restartsAll), progress);
+    execute(target, await check(target.kubectl, directory, restartsAll), progress, consent);
   const advice = (): string => `${progress.state} To continue, run:${progress.command}`;
   await whileInterruptible(target.kubectl, advice, work).catch((cause: Error) => {
     throw new CommandError(`${cause.message}\n${advice()}`, { cause });
@@ -82,9 +88,14 @@ async function check(kubectl: Kubectl, directory: string | undefined, restartsAl
   return { objects, before, services: await findServices(kubectl, objects), brokerCount, restartsAll };
 }
 
-async function execute(target: Target, plan: Plan, progress: Progress): Promise<void> {
+async function execute(target: Target, plan: Plan, progress: Progress, consent: Consent): Promise<void> {
   const { kubectl } = target;
   const { objects, before } = plan;
+  const changeCheck = new ChangeCheck(kubectl, before, consent);
+  // Otherwise Kubernetes has already made the change, and the present state may be its result.
+  const isAhead =
+    objects.length > 0 || plan.restartsAll || before.some(({ nodes }) => nodes.some((each) => each.isOutdated));
+  await changeCheck.beforeRun(before, isAhead, plan.brokerCount === 0);
   progress.state = 'The changes may be applied in part.';
   await change(target, plan);
   const requested = await readNodeSets(kubectl);
@@ -92,9 +103,9 @@ async function execute(target: Target, plan: Plan, progress: Progress): Promise<
   const job = objects.find(isApplyJob);
   const dueJob = job === undefined ? '' : ' The Job naru-apply is still due.';
   // The templates now say which pods have yet to restart.
-  progress.command = target.again({ restart: false });
+  progress.command = target.again({ restart: false, 'accept-damage': false });
   progress.state = `The rollout is paused.${dueJob}`;
-  await replacePods(target, before);
+  await replacePods(target, before, changeCheck);
   const checkUnchanged = async (): Promise<void> => {
     const current = await readNodeSets(kubectl);
     if (hasRequest(plan, current[0].set, requested[0].set) && hasRequest(plan, current[1].set, brokers.set)) return;
@@ -117,7 +128,7 @@ async function execute(target: Target, plan: Plan, progress: Progress): Promise<
   // A new cluster had no quorum with which the count could be compared.
   if (before.length === 0)
     await checkCoordinatorCount(kubectl, (await readNodeSets(kubectl))[0], requested[0].set.spec.replicas);
-  await awaitPartitions(target);
+  await awaitPartitions(target, changeCheck);
   for (const service of plan.services) await awaitService(target, service, before.length === 0);
   await checkUnchanged();
   report('All coordinators and brokers are up to date and ready.');
@@ -148,13 +159,18 @@ function hasRequest({ objects, restartsAll }: Plan, current: StatefulSet, reques
 }
 
 /** The time limit applies to each pod. */
-async function replacePods(target: Target, before: readonly NodeSet[]): Promise<void> {
+async function replacePods(target: Target, before: readonly NodeSet[], changeCheck: ChangeCheck): Promise<void> {
   const { kubectl } = target;
   const oldPods = new Set(before.flatMap(({ nodes }) => nodes).map(({ pod }) => pod?.metadata.uid));
   let isDone = false;
   const takeStep = async (): Promise<string | undefined> => {
     const sets = await readNodeSets(kubectl);
-    const step = await nextStep(sets, askInPod(kubectl));
+    const step = await nextStep(sets, askInPod(kubectl), changeCheck.unchecked);
+    if (step.kind === 'check') {
+      await changeCheck.afterRestart(target, step.node);
+      return undefined;
+    }
+    if (step.kind === 'restart' && !(await changeCheck.beforeRestart(sets, step.node))) return undefined;
     if (step.kind === 'wait') return step.reason;
     if (step.kind === 'done') {
       for (const { set } of sets) await resume(kubectl, set);

@@ -3,7 +3,7 @@ import { CommandError } from '../command.ts';
 import { kubectlCommand, naruCommand } from './advice.ts';
 import type { Kubectl } from './kubectl.ts';
 import { idOf, type NodeSet, readNodeSet, usualCoordinators } from './nodes.ts';
-import { assignedBrokers, hasReplicas, partitionTrouble, toolArguments } from './partitions.ts';
+import { assignedBrokers, hasReplicas, toolArguments } from './partitions.ts';
 import { scriptFor } from './run-in-pod.ts';
 import { patch } from './update-strategy.ts';
 import { report, type Target, waitUntil } from './waiting.ts';
@@ -18,10 +18,7 @@ export async function checkBrokerCount(kubectl: Kubectl, { set, nodes }: NodeSet
   // A broken cluster receives its correction first, and is verified afterwards.
   if (leaving.length === 0 && nodes.some(({ state }) => state !== 'ready')) return;
   const answers = await Promise.all(leaving.map((node) => hasReplicas(kubectl, node)));
-  const assigned =
-    (await partitionTrouble(kubectl, nodes)) === undefined && !answers.includes(undefined)
-      ? []
-      : await assignedBrokers(kubectl, nodes);
+  const assigned = await assignedBrokers(kubectl, nodes);
   const found = [
     ...leaving.filter((_, index) => answers[index]).map(idOf),
     ...(Array.isArray(assigned) ? assigned : []),

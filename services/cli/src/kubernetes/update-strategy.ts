@@ -35,6 +35,10 @@ export async function resume(kubectl: Kubectl, set: StatefulSet): Promise<void> 
 /** Flux reverts the fields that kubectl has set, unless they have this manager. */
 const manager = '--field-manager=flux-client-side-apply';
 
-export async function patch(kubectl: Kubectl, { metadata }: StatefulSet, change: object): Promise<void> {
+export async function patch(
+  kubectl: Kubectl,
+  { metadata }: Pick<StatefulSet, 'metadata'>,
+  change: object,
+): Promise<void> {
   await kubectl.call(['patch', 'statefulset', metadata.name, manager, `--patch=${JSON.stringify(change)}`]);
 }

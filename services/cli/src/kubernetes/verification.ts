@@ -1,11 +1,13 @@
 // What must hold before a rollout reports success.
 import { CommandError } from '../command.ts';
+import { graceMs, type Trouble } from '../waiting.ts';
 import { kubectlCommand } from './advice.ts';
+import type { ChangeCheck } from './change-check.ts';
 import type { Kubectl, KubernetesObject } from './kubectl.ts';
 import { isNodeSet, readNodeSets } from './nodes.ts';
-import { partitionTrouble, toolArguments } from './partitions.ts';
+import { lacksController, toolArguments } from './partitions.ts';
 import { checkBrokerCount } from './scaling.ts';
-import { graceMs, type Target, type Trouble, waitUntil } from './waiting.ts';
+import { type Target, waitUntil } from './waiting.ts';
 
 /** A restarted broker has usually caught up after this many polls. A removed one never does. */
 const pollsUntilSuspicion = 5;
@@ -20,7 +22,7 @@ interface Workload extends KubernetesObject {
   readonly status?: Readonly<Record<string, number>>;
 }
 
-export async function awaitPartitions(target: Target): Promise<void> {
+export async function awaitPartitions(target: Target, changeCheck: ChangeCheck): Promise<void> {
   const { kubectl } = target;
   let polls = 0;
   let trouble: Trouble | undefined;
@@ -29,17 +31,20 @@ export async function awaitPartitions(target: Target): Promise<void> {
     await checkBrokerCount(kubectl, brokers, brokers.set.spec.replicas);
   };
   await waitUntil(target, async () => {
-    const [coordinators, brokers] = await readNodeSets(kubectl);
-    const unready = coordinators.nodes.find(({ state }) => state !== 'ready');
+    const sets = await readNodeSets(kubectl);
+    const [, brokers] = sets;
+    const unready = sets.flatMap(({ nodes }) => nodes).find(({ state }) => state !== 'ready');
     if (unready !== undefined) return unready.description;
-    trouble = await partitionTrouble(kubectl, brokers.nodes);
+    if (await lacksController(kubectl, brokers.nodes)) return 'the brokers have no controller';
+    trouble = await changeCheck.afterRun(sets);
     if (trouble === undefined || ++polls < pollsUntilSuspicion) return trouble;
     if (polls % pollsBetweenChecks === pollsUntilSuspicion) await checkCount();
     const doctor = kubectlCommand(kubectl, ...toolArguments(brokers.nodes, 'doctor'));
-    return { ...trouble, text: `${trouble.text}. The doctor names the cause:${doctor}` };
+    return { ...trouble, text: `${trouble.text} To find the cause, run:${doctor}` };
   });
   // Replicas on a removed broker are never tolerated.
   if (trouble !== undefined) await checkCount();
+  await changeCheck.endRun();
 }
 
 /** Connect or the schema registry, whose pods Kubernetes replaces by itself. */
