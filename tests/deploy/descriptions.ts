@@ -33,5 +33,7 @@ export const descriptions: Descriptions = {
   disks: 'A move to other disks and a failed disk as in the manual, and unmounted or emptied disks. Not with --short',
   edits: 'A change and a removal of each variable of site.yml is refused or keeps all records. Not with --short',
   'edits-services': 'The same for the variables of connect.yml and monitoring.yml. Not with --short',
+  replacement:
+    'Each host is powered off and replaced under load, with interruptions and a second fault. Not with --short',
   upgrade: 'The upgrade of hosts from 0.1.0, and their migration to TLS and authentication. Not with --short',
 };

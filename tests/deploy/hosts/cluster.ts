@@ -80,6 +80,12 @@ export class Cluster {
     return this.#playbooks.play(name, edit(this.#inventory), ...argv);
   }
 
+  /** Runs a playbook until its output matches `pattern`. */
+  async interrupt(name: string, pattern: RegExp, ...argv: string[]): Promise<void> {
+    const { output, reason } = await this.#playbooks.interrupt(name, this.#inventory, pattern, ...argv);
+    this.#results.check(`${name}.yml is interrupted at ${pattern.source}`, pattern.test(output), reason);
+  }
+
   async upgrade(version: string): Promise<void> {
     this.#inventory = withVariables(this.#inventory, { naru_version: version });
     await this.play('rolling-upgrade');

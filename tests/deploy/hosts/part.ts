@@ -9,6 +9,7 @@ import { debianImage } from './image.ts';
 import { checkMistakes } from './mistakes.ts';
 import { Playbooks } from './playbooks.ts';
 import { buildReleases, earlier, type Releases } from './releases.ts';
+import { hostCount, Replacements } from './replacement.ts';
 import { deploy, upgrade } from './scenarios.ts';
 import { checkMachine, World } from './world.ts';
 
@@ -36,6 +37,13 @@ export const parts: readonly Part[] = (['oldest', 'newest'] as const).flatMap((a
         },
       }),
     ),
+    {
+      name: `replacement${suffix}`,
+      async run(results, form) {
+        if (form === 'short') return;
+        await inFreshHosts(results, age, (cluster) => new Replacements(cluster, results).all(), { size: hostCount });
+      },
+    },
     // Upgrades a plaintext cluster of release 0.1.0 to the current version with TLS and authentication.
     {
       name: `upgrade${suffix}`,

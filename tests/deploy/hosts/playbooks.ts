@@ -1,5 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Output } from '../../harness/processes.ts';
 import { ansibleEnvironment, type Played, playbookFolder, resultOf } from '../ansible/output.ts';
 import type { Ansible } from '../ansible/versions.ts';
 import { type Site, sshOptions } from './host.ts';
@@ -23,6 +24,28 @@ export class Playbooks {
   }
 
   async play(name: string, inventory: string, ...argv: string[]): Promise<Played> {
+    const { command, env } = this.#prepare(name, inventory, argv);
+    return this.#record(name, await this.#site.world.run(command, { cwd: playbookFolder, env, timeoutMs }));
+  }
+
+  /** Terminates the run as soon as its output matches `pattern`. */
+  async interrupt(name: string, inventory: string, pattern: RegExp, ...argv: string[]): Promise<Played> {
+    const { command, env } = this.#prepare(name, inventory, argv);
+    const variables = Object.entries({ ...env, PYTHONUNBUFFERED: '1' }).map(([key, value]) => `${key}=${value}`);
+    const running = this.#site.world.start(['env', ...variables, ...command], playbookFolder);
+    let stdout = '';
+    await new Promise<void>((resolve) => {
+      for (const stream of [running.process.stdout, running.process.stderr]) {
+        stream?.on('data', (bytes: Buffer) => {
+          stdout += bytes.toString();
+          if (pattern.test(stdout) || /^(?:PLAY RECAP|\[?ERROR)/m.test(stdout)) resolve();
+        });
+      }
+    });
+    return this.#record(name, { status: (await running.stop()) ?? 1, stdout, stderr: '' });
+  }
+
+  #prepare(name: string, inventory: string, argv: readonly string[]) {
     const file = join(this.#site.world.folder, 'inventory');
     writeFileSync(file, inventory);
     const command = [this.#ansible.playbook, '-i', file, `${name}.yml`, ...argv];
@@ -33,7 +56,11 @@ export class Playbooks {
       // A machine that is busy with other tests responds slowly.
       ANSIBLE_TIMEOUT: '120',
     };
-    const played = resultOf(await this.#site.world.run(command, { cwd: playbookFolder, env, timeoutMs }));
+    return { command, env };
+  }
+
+  #record(name: string, output: Output): Played {
+    const played = resultOf(output);
     mkdirSync(join(this.logOf(name), '..'), { recursive: true });
     writeFileSync(this.logOf(name), played.output);
     return played;

@@ -12,8 +12,6 @@ broker_heap_mb: "{{ 'auto' if naru_version is version('0.6.0', '>=') else 400 }}
 broker_memory_max: "{{ 80 // brokers_per_host | int }}%"
 # Replication factor of new topics. Each replica is on a different host.
 replication_factor: "{{ [3, groups.brokers | length] | min }}"
-# Throttle per broker while partitions are reassigned.
-move_bytes_per_second: 50000000
 
 # A file for `naru apply` on the control machine, relative to the inventory. See docs/operations/apply.md.
 apply_file: ""

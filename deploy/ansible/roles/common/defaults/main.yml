@@ -54,6 +54,8 @@ is_restoring: false
 # Time allowed for a node to open its ports, and time allowed for it to become ready or safe to stop.
 start_seconds: 90
 wait_seconds: 600
+# Throttle per broker while partitions are reassigned.
+move_bytes_per_second: 50000000
 # Restarts nodes even if nothing has changed.
 restart_all: false
 # Each of these overrides one refusal. Set them with -e for one run; see docs/operations/ansible-checks.md.

@@ -53,24 +53,21 @@
   ansible.builtin.assert:
     that: item | int in coordinator_ids
     fail_msg: >-
-      Coordinator {{ item }} is in the quorum, but not in [coordinators]. Put its host back with node_id={{ item }}. To
-      remove it instead, run this on {{ running_coordinators[0] }}, and then stop that coordinator:
+      Coordinator {{ item }} is in the quorum, but not in [coordinators]. Put its host back with node_id={{ item }}, or
+      run replace-host.yml, which replaces or removes all nodes of that host. To remove only the coordinator, run this
+      on {{ running_coordinators[0] }}, and then stop that coordinator:
       `sudo -u naru /usr/local/naru/bin/naru coordinator remove {{ item }} --config /etc/naru/coordinator.properties`.
       If it still runs and its successor is to start first, add -e allow_unlisted_nodes=true.
     quiet: true
   loop: "{{ common_quorum.stdout | default('') | regex_findall('(?m)^coordinator ([0-9]+) ') }}"
   when: common_quorum.rc == 0 and not allow_unlisted_nodes | bool
 
-- name: Check that the inventory has all brokers with replicas
-  ansible.builtin.assert:
-    that: unlisted | length == 0
-    fail_msg: >-
-      These brokers have replicas, but are not in the inventory: {{ unlisted | join(', ') }}. Put their hosts back into
-      [brokers], with their node_id and brokers_per_host. To remove them instead, run this on {{ running_brokers[0] }}:
-      `sudo /usr/local/naru/bin/naru drain {{ unlisted | join(' ') }} {{ cluster_tool_options }}`.
-      To start their successors first, add -e allow_unlisted_nodes=true.
-    quiet: true
-  when: common_replicas.rc | default(1) == 0 and not allow_unlisted_nodes | bool
+- name: Record the brokers that have replicas, but are not in the inventory
+  ansible.builtin.set_fact:
+    unlisted_brokers: "{{ unlisted }}"
+    unlisted_advice: >-
+      run this on {{ running_brokers | first | default('a broker') }}:
+      `sudo /usr/local/naru/bin/naru drain {{ unlisted | join(' ') }} {{ cluster_tool_options }}`
   vars:
     # The number of brokers is not known for a host outside of --limit.
     unlisted: >-
@@ -78,4 +75,16 @@
       {%- for host, id in groups.brokers | zip(first_broker_ids) -%}
       {%- set _ = listed.extend(hostvars[host].broker_ids | default(range(id, 10000, 100))) -%}
       {%- endfor -%}
-      {{ common_replicas.stdout_lines | map('int') | reject('in', listed) | list }}
+      {{ common_replicas.stdout_lines | map('int') | reject('in', listed) | list
+         if common_replicas.rc | default(1) == 0 else [] }}
+
+- name: Check that the inventory has all brokers with replicas
+  ansible.builtin.assert:
+    that: unlisted_brokers | length == 0
+    fail_msg: >-
+      These brokers have replicas, but are not in the inventory: {{ unlisted_brokers | join(', ') }}. Put their hosts
+      back into [brokers], with their node_id and brokers_per_host, or run replace-host.yml, which replaces or removes
+      them. To only move their replicas, {{ unlisted_advice }}. To start their successors first,
+      add -e allow_unlisted_nodes=true.
+    quiet: true
+  when: not allow_unlisted_nodes | bool
