@@ -171,8 +171,7 @@ const catalog = {
     severity: 'warning',
     over: 'this broker replicates normally again',
     why: 'The disk of the broker, or its link to another broker, has failed.',
-    remedy:
-      'Repair the disk, or the network between the brokers. If ping works, compare the MTUs of the hosts and of the network. The replicas then rejoin by themselves.',
+    remedy: 'Repair the disk, or repair the network between the brokers. The replicas then rejoin by themselves.',
     delaysMoves: true,
   },
   'leader-unreachable': {

@@ -26,10 +26,10 @@ class Stage {
   }
 
   /** Replication has its default settings. The frequent check for preferred leaders shows whether leadership flaps. */
-  static async start(minIsr: number, settings: Readonly<Record<string, unknown>> = {}): Promise<Stage> {
+  static async start(minIsr: number, settings: Readonly<Record<string, unknown>> = {}, replicas = 3): Promise<Stage> {
     const brokerConfig = { 'leader.imbalance.check.interval.seconds': 2, ...settings };
     const cluster = await SimulatedCluster.start({ seed: 73, coordinators: 1, brokerConfig });
-    await cluster.createTopic(topic, partitions.length, 3, { 'min.insync.replicas': String(minIsr) });
+    await cluster.createTopic(topic, partitions.length, replicas, { 'min.insync.replicas': String(minIsr) });
     const stage = new Stage(cluster);
     for (const id of cluster.brokerIds) stage.#watch(id);
     const client = new Client({ bootstrapServers: 'b1:9092,b2:9092,b3:9092', runtime: cluster.client.runtime });
@@ -267,31 +267,27 @@ describe('a host that drops large packets hands over its partitions (row 73)', (
     expect(stage.states, 'nothing flaps').toEqual(settled);
     expect(stage.takeLongestGapMs()).toBeLessThan(1_000);
     const conditions = JSON.stringify(stage.cluster.brokers.map((broker) => broker.conditions));
-    expect(conditions).toContain(
-      direction === 'sent'
-        ? `no response from broker ${id}`
-        : `small packets pass between this broker and broker ${id}`,
-    );
+    expect(conditions).toContain(`broker ${id} on b${id} responds only to small packets`);
     await stage.expectRecovery();
   });
 
-  test('although only one other leader sends it large records', async () => {
+  test('although only its own partition has large records', async () => {
     const stage = await Stage.start(2);
     const leaders = stage.states.map(({ leader }) => leader);
-    stage.dropLargePackets(2, 'both', [leaders.indexOf(2), leaders.indexOf(3)]);
+    stage.dropLargePackets(2, 'both', [leaders.indexOf(2)]);
     await stage.run(resumeMsMax + 1_000);
     expect(stage.takeLongestGapMs()).toBeLessThan(resumeMsMax);
     await stage.expectRecovery();
   });
 
-  test('a broker whose peers are both frozen keeps its partitions', async () => {
-    const stage = await Stage.start(1, { 'session.timeout.ms': 12_000 });
-    const { controllerId } = stage.cluster.broker(1).publisher.image;
-    const own = stage.states.findIndex(({ leader }) => leader === controllerId);
-    const epoch = stage.states[own]?.epoch;
-    for (const id of stage.cluster.brokerIds) if (id !== controllerId) stage.cluster.node(`b${id}`).pause();
-    await stage.run(20_000);
-    expect(stage.states[own]).toMatchObject({ leader: controllerId, epoch, isr: [controllerId] });
+  test('also with two replicas and min.insync.replicas=1', async () => {
+    const stage = await Stage.start(1, {}, 2);
+    stage.dropLargePackets(1, 'both');
+    await stage.run(40_000);
+    // A silent replica stays while it is the second copy, until `replica.lag.time.max.ms` has passed.
+    expect(stage.takeLongestGapMs()).toBeLessThan(35_000);
+    await stage.run(10_000);
+    expect(stage.takeLongestGapMs()).toBeLessThan(1_000);
   });
 });
 

@@ -53,6 +53,12 @@ export const delayed = (addedMs: number): HostFault =>
     return () => sim.network.setDelay(inside, outside, networkDelay);
   });
 
+export const dropsLargePackets = (bytesMax: number): HostFault =>
+  onLinks(({ sim }, inside, outside) => {
+    sim.network.dropLargePackets(inside, outside, bytesMax);
+    return () => sim.network.heal(inside, outside);
+  });
+
 const cutOff = (direction: 'both' | 'sent' | 'received'): HostFault =>
   onLinks(({ sim }, inside, outside) => {
     if (direction !== 'received') sim.network.cut(inside, outside, { oneWay: true });

@@ -20,6 +20,8 @@ export interface SlowReport {
   /** How long the operation takes on the slow broker, and on its peers. */
   readonly ms: number;
   readonly peersMs: number;
+  /** The broker responds to small probes only. */
+  readonly dropsLargePackets?: boolean | undefined;
   /** Set if the report concerns one of several data directories. The replicas are listed by `replicaKey`. */
   readonly directory?: { readonly path: string; readonly replicas: ReadonlySet<string> } | undefined;
 }
@@ -31,7 +33,7 @@ export function concerns({ directory }: SlowReport, key: string): boolean {
 
 export function encodeSlowReports(reports: readonly SlowReport[] | undefined): unknown {
   if (reports === undefined || reports.length === 0) return undefined;
-  return reports.map(({ brokerId, brokerEpoch, operation, stage, ms, peersMs, directory }) => ({
+  return reports.map(({ brokerId, brokerEpoch, operation, stage, ms, peersMs, directory, ...flags }) => ({
     broker: brokerId,
     epoch: brokerEpoch,
     operation,
@@ -39,6 +41,7 @@ export function encodeSlowReports(reports: readonly SlowReport[] | undefined): u
     ms: Math.ceil(ms),
     peers_ms: Math.ceil(peersMs),
     directory: directory?.path,
+    drops_large_packets: flags.dropsLargePackets,
     replicas: directory && encodeReplicaList(directory.replicas),
   }));
 }
@@ -59,6 +62,7 @@ export function decodeSlowReports(registration: ZnodeFields): readonly SlowRepor
       stage,
       ms: long('ms'),
       peersMs: long('peers_ms'),
+      ...(fields.flag('drops_large_packets') && { dropsLargePackets: true }),
       ...(fields.has('directory') && {
         directory: {
           path: fields.text('directory', pathLengthMax),

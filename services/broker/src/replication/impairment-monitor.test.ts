@@ -56,7 +56,7 @@ function monitored() {
     fetchWaitMaxMs: 500,
     brokers: () => world.brokers,
     takeFetchActivity: () => new Map(world.isFollowing ? [[2, world.isReachable]] : []),
-    probeBroker: async () => (world.isReachable ? 'responded' : 'timed-out'),
+    probeBroker: async () => world.isReachable,
     publish: (impairments) => world.published.push(impairments),
   });
   return world;

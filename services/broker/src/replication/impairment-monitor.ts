@@ -16,8 +16,6 @@ import type { BrokerImage } from '../metadata/metadata-image.ts';
 import { type FaultLimits, FaultTracker } from './core/fault-tracker.ts';
 import { DiskFaults } from './disk-faults.ts';
 
-export type ProbeResult = 'responded' | 'refused' | 'timed-out';
-
 export interface ImpairmentMonitorOptions {
   readonly brokerId: number;
   /** The name of the inter-broker listener. */
@@ -37,8 +35,8 @@ export interface ImpairmentMonitorOptions {
   readonly brokers: () => ReadonlyMap<number, BrokerImage>;
   /** For each leader that this broker follows: whether it has responded since the previous call. */
   readonly takeFetchActivity: () => ReadonlyMap<number, boolean>;
-  /** Exchanges large messages with the broker on a new connection. */
-  readonly probeBroker: (address: Address) => Promise<ProbeResult>;
+  /** Resolves with true if the broker responds on a new connection. */
+  readonly probeBroker: (address: Address) => Promise<boolean>;
   /** Called with undefined when this broker no longer has any impairments. */
   readonly publish: (impairments: Impairments | undefined) => void;
 }
@@ -55,10 +53,6 @@ const fullDirectoryShare = 0.15;
 interface Link {
   readonly fault: FaultTracker;
   silentMs: number;
-  /** For how long the probes of a leader have timed out. Undefined unless the last one has. */
-  unansweredMs?: number | undefined;
-  /** The leader responded to fetches while the probes timed out. */
-  dropsLargePackets?: boolean;
   isProbing: boolean;
 }
 
@@ -102,7 +96,7 @@ export class ImpairmentMonitor {
 
   /** Whether a leader has let a fetch wait for longer than the fetch asked for. */
   get isFetchOverdue(): boolean {
-    for (const link of this.#links.values()) if (this.#isOverdue(link)) return true;
+    for (const { silentMs } of this.#links.values()) if (silentMs > this.#options.fetchWaitMaxMs + tickMs) return true;
     return false;
   }
 
@@ -134,11 +128,8 @@ export class ImpairmentMonitor {
       if (hasResponded) link.silentMs = 0;
     }
     for (const [brokerId, link] of this.#links) {
-      link.fault.observe(Math.max(link.silentMs - this.#options.fetchWaitMaxMs, link.unansweredMs ?? 0), tickMs);
-      if (link.fault.stage === undefined) link.dropsLargePackets = false;
-      else if (link.unansweredMs !== undefined && activity.get(brokerId)) link.dropsLargePackets = true;
+      link.fault.observe(link.silentMs - this.#options.fetchWaitMaxMs, tickMs);
       link.silentMs += tickMs;
-      if (link.unansweredMs !== undefined) link.unansweredMs += tickMs;
       const isWatched = activity.has(brokerId) || link.fault.stage !== undefined;
       if (!isWatched || !brokers.has(brokerId)) this.#links.delete(brokerId);
     }
@@ -153,41 +144,15 @@ export class ImpairmentMonitor {
     if ([...brokers.values()].some(({ impairments }) => impairments?.disk ?? impairments?.directories)) {
       for (const { disk } of this.#disks) disk.probe();
     }
-    const disputed = this.#disputed(brokers);
     for (const [brokerId, link] of this.#links) {
       const address = this.#addressOf(brokerId);
-      const isLeader = activity.has(brokerId);
-      const isDoubted = link.unansweredMs !== undefined || (isLeader && disputed.has(brokerId));
-      if (address === undefined || link.isProbing || (isLeader && !isDoubted)) continue;
+      if (address === undefined || link.isProbing || activity.has(brokerId)) continue;
       link.isProbing = true;
-      void this.#options.probeBroker(address).then((result) => {
+      void this.#options.probeBroker(address).then((hasResponded) => {
         link.isProbing = false;
-        if (result === 'responded' && !isLeader) link.silentMs = 0;
-        // A broker at its connection limit refuses probes, but serves its followers.
-        if (result !== 'timed-out') link.unansweredMs = undefined;
-        // The fault was suspected by another broker before this probe, and has lasted for the probe's timeout since.
-        else if (isDoubted) link.unansweredMs ??= 2 * this.#limits.suspectedMs;
+        if (hasResponded) link.silentMs = 0;
       });
     }
-  }
-
-  /**
-   * The ends of the links between other brokers that are reported although both ends may be running. A leader that
-   * receives no large packets gets no records, so its followers' fetches show no fault. Only a third broker can tell
-   * which end of the link is at fault.
-   */
-  #disputed(brokers: ReadonlyMap<number, BrokerImage>): ReadonlySet<number> {
-    const ends = new Set<number>();
-    const mayWork = (id: number): boolean =>
-      id !== this.#options.brokerId && !this.#isOverdue(this.#links.get(id)) && brokers.has(id);
-    for (const { id, impairments } of brokers.values()) {
-      for (const other of impairments?.links.keys() ?? []) if (mayWork(id) && mayWork(other)) ends.add(id).add(other);
-    }
-    return ends;
-  }
-
-  #isOverdue(link: Link | undefined): boolean {
-    return link !== undefined && link.silentMs > this.#options.fetchWaitMaxMs + tickMs;
   }
 
   #addressOf(brokerId: number): Address | undefined {
@@ -231,17 +196,11 @@ export class ImpairmentMonitor {
       add(full, `the disk of ${owner} is full`);
       add(stalled, `the disk of ${owner} does not complete a sync`);
     }
-    for (const [brokerId, { fault, dropsLargePackets }] of this.#links) {
+    for (const [brokerId, { fault }] of this.#links) {
       if (!counts(fault.stage)) continue;
       const address = this.#addressOf(brokerId);
       const place = address === undefined ? '' : ` at ${address.host}:${address.port}`;
-      const peer = `broker ${brokerId}${place}`;
-      add(
-        fault,
-        dropsLargePackets
-          ? `only small packets pass between this broker and ${peer} (check the MTU of that host)`
-          : `this broker gets no response from ${peer}`,
-      );
+      add(fault, `this broker gets no response from broker ${brokerId}${place}`);
     }
     return causes;
   }

@@ -1,9 +1,8 @@
 import { peerMethods, type Rpc, type RpcChannel, RpcError } from '@naru/rpc';
-import type { Address, Clock } from '@naru/runtime';
+import type { Address } from '@naru/runtime';
 import type { LogManager } from '../log/log-manager.ts';
 import { replicaKey } from '../metadata/znode-codecs.ts';
-import { ImpairmentMonitor, type ProbeResult } from '../replication/impairment-monitor.ts';
-import { paddingBytes } from '../requests/admin/metadata-propagation.ts';
+import { ImpairmentMonitor } from '../replication/impairment-monitor.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
 import type { Replication } from './replication.ts';
@@ -29,7 +28,7 @@ export function reportImpairments(
     fetchWaitMaxMs: config['replica.fetch.wait.max.ms'],
     brokers: () => (membership.self === undefined ? new Map() : publisher.image.brokers),
     takeFetchActivity: () => replicas.takeFetchActivity(),
-    probeBroker: (address) => probe(rpc, runtime.clock, address),
+    probeBroker: (address) => responds(rpc, address),
     publish: (impairments) => {
       membership.reportImpairments(impairments).catch((error: unknown) => {
         logger.warn({ err: error }, 'could not report the impairments of this broker');
@@ -48,20 +47,17 @@ export function replicasIn({ directories }: LogManager, path: string): readonly 
 
 /**
  * Uses a new connection, as a fetcher would, because an established connection may work while new connections are
- * refused. The messages are large, because small ones also pass a link with a wrong MTU.
+ * refused.
  */
-async function probe(rpc: Rpc, clock: Clock, address: Address): Promise<ProbeResult> {
-  const startMs = clock.monotonicMs();
-  const request = { zxid: 0, timeoutMs: 0, padding: new Uint8Array(paddingBytes) };
+async function responds(rpc: Rpc, address: Address): Promise<boolean> {
   let channel: RpcChannel | undefined;
   try {
     channel = await rpc.connect(address, { timeoutMs: probeTimeoutMs });
-    await channel.call(peerMethods.awaitMetadata, request, { timeoutMs: probeTimeoutMs });
-    return 'responded';
+    await channel.call(peerMethods.awaitMetadata, { zxid: 0, timeoutMs: 0 }, { timeoutMs: probeTimeoutMs });
+    return true;
   } catch (error) {
     // A broker of release 0.1.0 does not implement the method, but it has responded.
-    if (error instanceof RpcError && error.code === 'unimplemented') return 'responded';
-    return clock.monotonicMs() - startMs < probeTimeoutMs / 2 ? 'refused' : 'timed-out';
+    return error instanceof RpcError && error.code === 'unimplemented';
   } finally {
     void channel?.close();
   }

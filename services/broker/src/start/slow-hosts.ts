@@ -4,6 +4,7 @@ import type { BrokerImage } from '../metadata/metadata-image.ts';
 import type { SlowReport } from '../metadata/slow-reports.ts';
 import { observeSlowBrokers } from '../observability/conditions/slow-brokers.ts';
 import { Recall } from '../operations/recall.ts';
+import { padding } from '../replication/large-probe.ts';
 import { defaultSilenceMsMax, SlowHostMonitor } from '../replication/slow-hosts/slow-host-monitor.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
@@ -49,7 +50,7 @@ export function watchSlowHosts(
   });
   late.slowHosts = monitor;
   parts.started('slow host monitor', () => monitor.close());
-  return (request) => monitor.respond(request);
+  return (request) => ({ ...monitor.respond(request), padding: request.padding && padding });
 }
 
 /** An operator who has set one of the timeouts has chosen how long a stall is tolerated. */

@@ -35,7 +35,8 @@ export function observeSlowBrokers({ config, health, metrics }: BrokerContext, p
   });
 }
 
-function causeOf({ operation, stage, ms, peersMs, directory }: SlowReport): string {
+function causeOf({ operation, stage, ms, peersMs, directory, dropsLargePackets }: SlowReport): string {
+  if (dropsLargePackets) return 'responds only to small packets, so check the MTU of its host and its network';
   const disk = directory === undefined ? 'its disk' : `the disk of ${directory.path}`;
   if (stage === 'silent') return operation === 'syncs' ? `does not complete a sync of ${disk}` : 'does not respond';
   const task = operation === 'syncs' ? `to sync ${disk}` : 'to respond (because of its processor or its network)';

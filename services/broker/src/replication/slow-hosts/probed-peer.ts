@@ -9,6 +9,7 @@ import {
   type Timers,
 } from '@naru/runtime';
 import { LatencyMeter } from '../../log/directories/latency-meter.ts';
+import { LargeProbe } from '../large-probe.ts';
 import { Suspect } from './suspect.ts';
 
 /** A new connection then replaces one whose retransmissions have backed off. */
@@ -46,6 +47,7 @@ export class ProbedPeer extends Suspect {
   workMs = 0;
   /** The end of the last probe that was as late as a retransmission, although neither broker paused. */
   lostAtMs = Number.NEGATIVE_INFINITY;
+  largeProbe: LargeProbe | undefined;
   readonly #options: ProbeOptions;
   #place = '';
   #distance = new Distance();
@@ -66,7 +68,7 @@ export class ProbedPeer extends Suspect {
   }
 
   get needsProbe(): boolean {
-    return this.#isWaiting || this.#responsesCount < firstResponsesCount;
+    return this.#isWaiting || this.#responsesCount < firstResponsesCount || this.largeProbe?.isPending === true;
   }
 
   /** Undefined stops the probes. Discards the evidence against an earlier incarnation, but not its number of faults. */
@@ -76,6 +78,8 @@ export class ProbedPeer extends Suspect {
     if (place !== this.#place) this.#distance = new Distance();
     this.#place = place;
     this.target = target;
+    this.largeProbe?.close();
+    this.largeProbe = target && new LargeProbe(this.#options, target.address);
     this.response = undefined;
     this.#responsesCount = 0;
     this.#isWaiting = false;
@@ -124,7 +128,10 @@ export class ProbedPeer extends Suspect {
     const roundTripMs = clock.monotonicMs() - this.#sentAtMs;
     this.#distance.note(roundTripMs, this.#sentAtMs);
     const lateMs = roundTripMs - this.#distance.ms;
-    if (this.#isWaiting) this.meter.ended(lateMs);
+    this.largeProbe?.onSmallResponse();
+    // A broker that can exchange no records counts as silent.
+    const isAnswered = !this.largeProbe?.isFailing;
+    if (this.#isWaiting && isAnswered) this.meter.ended(lateMs);
     const pausedMs = (processor?.pausedMs ?? Infinity) + (response.pausedMs ?? Infinity) - pausedBeforeMs;
     if (lateMs - pausedMs >= retransmission.msMin && lateMs <= retransmission.msMax)
       this.lostAtMs = clock.monotonicMs();
@@ -132,7 +139,7 @@ export class ProbedPeer extends Suspect {
     this.#work.ms = Math.max(this.#work.ms, Math.min(workMs, roundTripMs));
     this.response = response;
     this.#responsesCount++;
-    this.#isWaiting = false;
+    if (isAnswered) this.#isWaiting = false;
     this.#isCalling = false;
     const delayMs = pauseMs();
     if (delayMs !== undefined) this.#timer = timers.after(delayMs, this.probe);

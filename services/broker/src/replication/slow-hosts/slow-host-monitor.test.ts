@@ -166,7 +166,8 @@ test('a disk at full load is compared only with disks that have a similar load',
 
 test('a healthy cluster sends twelve probes a second on each link, and an idle one none', async () => {
   const { hosts, probesIn } = await monitors();
-  expect(await probesIn(10_000)).toBe(6 * 120);
+  const [smallCount, largeCount] = [12 * 12, 3];
+  expect(await probesIn(12_000)).toBe(6 * (smallCount + largeCount));
   for (const host of hosts) host.bytesPerMs = 0;
   await probesIn(6_000);
   expect(await probesIn(60_000)).toBe(0);

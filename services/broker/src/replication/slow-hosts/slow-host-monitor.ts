@@ -24,7 +24,8 @@ const reportedPauseMs = 40;
 const lossyPauseShare = 1 / 3;
 /** With one probe per tick, a lossy link would sometimes raise no suspicion for seconds. */
 const activePauseMs = 90;
-const cutOffWaitMs = 1_000;
+/** The SDK gets used to delays of up to 1.5 s, and would then miss a later change of leader. */
+const cutOffWaitMs = 1_750;
 
 export interface SlowHostMonitorOptions {
   readonly brokerId: number;
@@ -213,9 +214,10 @@ export class SlowHostMonitor {
   #reports(): readonly SlowReport[] {
     const { brokerId: ownId, replicasIn, clock, logger } = this.#options;
     const reports: SlowReport[] = [];
-    for (const [brokerId, { finding, target }] of this.#peers) {
+    for (const [brokerId, { finding, target, largeProbe }] of this.#peers) {
+      const cause = largeProbe?.isFailing && { dropsLargePackets: true };
       if (finding && target)
-        reports.push({ ...finding, brokerId, brokerEpoch: target.brokerEpoch, operation: 'responses' });
+        reports.push({ ...finding, ...cause, brokerId, brokerEpoch: target.brokerEpoch, operation: 'responses' });
     }
     const brokerEpoch = this.#brokers?.get(ownId)?.epoch;
     for (const { disk, suspect } of this.#disks) {

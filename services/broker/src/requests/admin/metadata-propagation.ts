@@ -99,18 +99,15 @@ export class MetadataPropagation {
   }
 }
 
-/** More than a jumbo frame, so that a padded message needs a packet of the largest size. */
-export const paddingBytes = 10_000;
-
 /** Serves the corresponding request from another broker. */
 export async function awaitMetadata(
   publisher: MetadataPublisher,
-  { zxid, timeoutMs, padding }: replication.AwaitMetadataRequest,
+  { zxid, timeoutMs }: replication.AwaitMetadataRequest,
 ): Promise<replication.AwaitMetadataResponse> {
   try {
     await publisher.waitFor(zxid, Math.max(0, Math.min(timeoutMs, 2 * attemptMs)));
   } catch (error) {
     if (!(error instanceof MetadataTimeoutError)) throw error;
   }
-  return { zxid: publisher.image.zxid, padding: padding && new Uint8Array(Math.min(padding.length, paddingBytes)) };
+  return { zxid: publisher.image.zxid };
 }

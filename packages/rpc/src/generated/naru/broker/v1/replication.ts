@@ -61,9 +61,14 @@ export interface ProbeRequest {
   brokerId: number;
   /** The sender suspects a broker, and asks the receiver to probe its neighbours too. */
   isSuspicious: boolean;
+  /** Tests whether large packets pass. Since 0.9.0, the response is then padded too. */
+  padding?: Uint8Array | undefined;
 }
 
 export interface ProbeResponse {
+  padding?:
+    | Uint8Array
+    | undefined;
   /** How long the broker may fail to respond. Absent if the broker must not be set aside. */
   silenceMsMax?:
     | number
@@ -199,14 +204,11 @@ export interface DescribeRangeResponse {
 export interface AwaitMetadataRequest {
   zxid: number;
   timeoutMs: number;
-  /** The response repeats it, so that the call tests whether large packets pass in both directions. */
-  padding?: Uint8Array | undefined;
 }
 
 export interface AwaitMetadataResponse {
   /** The last change that the broker knows. */
   zxid: number;
-  padding?: Uint8Array | undefined;
 }
 
 export interface JoinTransactionRequest {
@@ -362,7 +364,7 @@ export interface RemainingPartition {
 }
 
 function createBaseProbeRequest(): ProbeRequest {
-  return { brokerId: 0, isSuspicious: false };
+  return { brokerId: 0, isSuspicious: false, padding: undefined };
 }
 
 export const ProbeRequest: MessageFns<ProbeRequest> = {
@@ -372,6 +374,9 @@ export const ProbeRequest: MessageFns<ProbeRequest> = {
     }
     if (message.isSuspicious !== false) {
       writer.uint32(16).bool(message.isSuspicious);
+    }
+    if (message.padding !== undefined) {
+      writer.uint32(162).bytes(message.padding);
     }
     return writer;
   },
@@ -405,6 +410,14 @@ export const ProbeRequest: MessageFns<ProbeRequest> = {
             message.isSuspicious = reader.bool();
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.padding = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -420,6 +433,7 @@ export const ProbeRequest: MessageFns<ProbeRequest> = {
 
 function createBaseProbeResponse(): ProbeResponse {
   return {
+    padding: undefined,
     silenceMsMax: undefined,
     isBusy: false,
     syncMs: undefined,
@@ -434,6 +448,9 @@ function createBaseProbeResponse(): ProbeResponse {
 
 export const ProbeResponse: MessageFns<ProbeResponse> = {
   encode(message: ProbeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.padding !== undefined) {
+      writer.uint32(162).bytes(message.padding);
+    }
     if (message.silenceMsMax !== undefined) {
       writer.uint32(8).int32(message.silenceMsMax);
     }
@@ -477,6 +494,14 @@ export const ProbeResponse: MessageFns<ProbeResponse> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.padding = reader.bytes();
+            continue;
+          }
           case 1: {
             if (tag !== 8) {
               break;
@@ -1510,7 +1535,7 @@ export const DescribeRangeResponse: MessageFns<DescribeRangeResponse> = {
 };
 
 function createBaseAwaitMetadataRequest(): AwaitMetadataRequest {
-  return { zxid: 0, timeoutMs: 0, padding: undefined };
+  return { zxid: 0, timeoutMs: 0 };
 }
 
 export const AwaitMetadataRequest: MessageFns<AwaitMetadataRequest> = {
@@ -1520,9 +1545,6 @@ export const AwaitMetadataRequest: MessageFns<AwaitMetadataRequest> = {
     }
     if (message.timeoutMs !== 0) {
       writer.uint32(16).int32(message.timeoutMs);
-    }
-    if (message.padding !== undefined) {
-      writer.uint32(26).bytes(message.padding);
     }
     return writer;
   },
@@ -1556,14 +1578,6 @@ export const AwaitMetadataRequest: MessageFns<AwaitMetadataRequest> = {
             message.timeoutMs = reader.int32();
             continue;
           }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.padding = reader.bytes();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1578,16 +1592,13 @@ export const AwaitMetadataRequest: MessageFns<AwaitMetadataRequest> = {
 };
 
 function createBaseAwaitMetadataResponse(): AwaitMetadataResponse {
-  return { zxid: 0, padding: undefined };
+  return { zxid: 0 };
 }
 
 export const AwaitMetadataResponse: MessageFns<AwaitMetadataResponse> = {
   encode(message: AwaitMetadataResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.zxid !== 0) {
       writer.uint32(8).int64(message.zxid);
-    }
-    if (message.padding !== undefined) {
-      writer.uint32(18).bytes(message.padding);
     }
     return writer;
   },
@@ -1611,14 +1622,6 @@ export const AwaitMetadataResponse: MessageFns<AwaitMetadataResponse> = {
             }
 
             message.zxid = longToNumber(reader.int64());
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.padding = reader.bytes();
             continue;
           }
         }
