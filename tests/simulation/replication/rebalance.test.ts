@@ -177,3 +177,24 @@ test('the progress shows every condition that can delay a move, and no other', a
     delaying.filter((text) => !text.includes('reassignment-blocked')),
   );
 });
+
+test('a drain whose only source dies can be cancelled, and continues without the lost partitions', async () => {
+  const { cluster, sim, run, rebalancer, partitions, start, finish } = await started(9, 1);
+  await start(drain, 10_000);
+  await sim.runFor(1_000);
+  cluster.crashBroker(2);
+  await sim.runFor(4_000);
+  expect((await run(rebalancer.progress()))?.obstacles.join()).toContain('leader');
+  await run(rebalancer.cancel());
+  expect(await finish()).toMatchObject({ state: 'cancelled' });
+  await expect(run(rebalancer.plan(drain))).rejects.toThrow('has no leader');
+  const plan = await start({ kind: 'drain', brokers: [2], skipLeaderless: true });
+  expect(plan.leaderlessMoves?.map(({ partition }) => partition).sort()).toEqual([1, 4, 7]);
+  expect(await finish()).toMatchObject({ description: 'partial drain of broker 2', drainedBrokers: [] });
+  await cluster.restartBroker(2);
+  await sim.runFor(4_000);
+  await start(drain, Infinity);
+  expect(await finish()).toMatchObject({ movesDone: 3, drainedBrokers: [2] });
+  expect((await partitions()).flatMap(({ replicas }) => replicas)).not.toContain(2);
+  expect((await run(readAll(cluster, topic, 1))).size).toBe(20);
+});

@@ -36,7 +36,7 @@
         that: replacement_progress.rc | default(1) == 0
         fail_msg: >-
           The drain is delayed, and continues on the cluster. No broker was restarted. Repair the cause, and repeat this
-          playbook. If a receiving broker will not return, first run this on {{ inventory_hostname }}:
+          playbook. If it waits for a broker that will not return, first run this on {{ inventory_hostname }}:
           `sudo {{ replacement_naru }} drain --cancel {{ cluster_tool_options }}`.
           {{ replacement_progress.stdout | default('') }}
         quiet: true
