@@ -26,6 +26,12 @@ export async function checkBackupAndRestore(cluster: Cluster, results: Results):
   results.check('--check announces the backup', output.includes('would be enabled') && plan.length === 3, plan.join());
   await cluster.play('site', '-e', JSON.stringify(variables));
   const saved = await save(cluster);
+  const removed = await cluster.refuse('checks', (text) => text);
+  results.check(
+    'the variables of a backup in use must stay',
+    /would lose their access/.test(removed.reason),
+    removed.reason,
+  );
   const { reason } = await cluster.refuse('restore', (text) => withVariables(text, { backup_url: backupUrl }));
   results.check('restore.yml refuses hosts that have data', reason.includes('Nothing was restored'), reason);
 

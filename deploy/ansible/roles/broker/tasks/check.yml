@@ -30,3 +30,7 @@
       {{ inventory_hostname }} holds data of cluster {{ broker_clusters | join(', ') }}, but the coordinators have no
       data. List the coordinators of that cluster in the inventory, or change data_dirs.
     quiet: true
+
+- name: Check that the brokers keep their access to the backup
+  ansible.builtin.include_tasks: check-backup.yml
+  when: backup_url == '' and running_brokers | length > 0 and 'backup_url' not in allow_settings.split(',')
