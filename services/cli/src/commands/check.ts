@@ -10,7 +10,7 @@ import { compare, consentFlags, directoriesToGiveUp } from '../check/comparison.
 import type { Probe } from '../check/observation.ts';
 import { type Command, CommandError } from '../command.ts';
 import { readPropertiesFile } from '../connection.ts';
-import { type FlagValues, parseFlags, rejectFlags, UsageError } from '../flags.ts';
+import { type FlagValues, parseFlags, rejectFlags, remark, UsageError } from '../flags.ts';
 import { parseDuration } from '../logs/since.ts';
 import { readTextFile } from '../text-file.ts';
 import { waitWhile } from '../waiting.ts';
@@ -56,8 +56,9 @@ export const command: Command<typeof flags> = {
     const stored = readBaseline(file, values, action === 'record');
     const probe = localProbe(values);
     if (action === 'compare') {
-      if (stored !== undefined || node === undefined)
-        await waitWhile(timeoutMs, () => compare(probe, stored ?? {}, givenUp));
+      if (stored === undefined && node !== undefined)
+        remark(`WARNING: ${node} is not checked, because there is no ${file}`);
+      else await waitWhile(timeoutMs, () => compare(probe, stored ?? {}, givenUp));
       rmSync(file, { force: true });
       return 0;
     }
