@@ -26,7 +26,7 @@
   vars:
     check_step: compare
     check_node: broker-{{ broker_id }}
-  when: broker_is_recorded | default(false)
+  when: broker_is_recorded | default(false) | bool
 
 # A partition without a leader has nothing to copy from, and a reassignment may take hours.
 - name: Wait until all replicas are in sync on broker {{ broker_id }}

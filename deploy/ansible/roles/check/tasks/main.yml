@@ -26,8 +26,9 @@
   delegate_to: "{{ check_host }}"
   register: check_result
   changed_when: false
+  check_mode: false
   failed_when: false
-  when: running_brokers | length > 0 or not check_is_coordinator | bool
+  when: not ansible_check_mode and (running_brokers | length > 0 or not check_is_coordinator | bool)
 
 - name: Report the result of naru check
   ansible.builtin.debug:
