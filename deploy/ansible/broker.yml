@@ -18,6 +18,10 @@
         tasks_from: prepare
       when: not host_is_prepared | default(false)
 
+    # Later, the handler would inherit the conditions of the tasks that include its role again.
+    - name: Apply the kernel settings now
+      ansible.builtin.meta: flush_handlers
+
     - name: Install the release
       ansible.builtin.import_role:
         name: release
