@@ -166,6 +166,13 @@ const catalog = {
     remedy: 'Repair or replace the disk, processor or network of the named host. See docs/operations/slow-hosts.md.',
     alerts: ['NaruBrokerSlow'],
   },
+  'slowness-tolerated': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'A broker is slow, but is not set aside, so writes wait for it. Either its load explains the slowness, or its partitions need it. The controller reports this.',
+    remedy: 'Throttle or spread the load, or restore the other replicas. See docs/operations/slow-hosts.md.',
+    isRequested: true,
+  },
   impaired: {
     of: ['broker'],
     severity: 'warning',

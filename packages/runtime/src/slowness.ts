@@ -15,6 +15,7 @@ const slowWeight = 3;
 
 const firstHoldMs = 3_000;
 const holdMsMax = 300_000;
+const relapseMs = 3_600_000;
 /** After this long in service, earlier faults no longer prolong the hold. */
 const forgivenMs = 600_000;
 
@@ -49,15 +50,16 @@ export class Slowness {
     return this.#score > 0;
   }
 
-  /** While `isHeld` is set, a recovering node stays so. */
-  observe(isSlow: boolean, nowMs: number, isHeld = false): void {
+  /** While a node `isLimited`, it would be slow again with its roles, so a repeated finding lasts for an hour. */
+  observe(isSlow: boolean, nowMs: number, isLimited = false): void {
     this.#score = Math.max(0, this.#score + (isSlow ? slowWeight : -1));
     this.#normalPeriods = isSlow ? 0 : this.#normalPeriods + 1;
     if (this.#score >= periodsToDecide * slowWeight) this.declareSlow(nowMs);
     else if (this.#normalPeriods < periodsToDecide) return;
     else if (this.#stage === 'slow') this.#enter('recovering', nowMs);
-    else if (isHeld || this.isSuspected) return;
-    else if (this.#stage === 'recovering' && nowMs - this.#stageSinceMs >= this.#holdMs) this.reset(nowMs);
+    else if (this.isSuspected || this.#stage === undefined) return;
+    else if (nowMs - this.#stageSinceMs >= (isLimited && this.#holdMs > firstHoldMs ? relapseMs : this.#holdMs))
+      this.reset(nowMs);
   }
 
   /** For evidence that needs no further periods, such as a long silence. */

@@ -15,7 +15,8 @@ const seed = encodeBroker({
   impairments: { disk: undefined, links: new Map(), directories: [{ stage: 'failed', replicas }] },
   slowReports: [
     { ...figures, operation: 'responses', stage: 'silent' },
-    { ...figures, operation: 'syncs', stage: 'slow', directory: { path: '/data', replicas } },
+    { ...figures, operation: 'syncs', stage: 'load' },
+    { ...figures, operation: 'syncs', stage: 'slow', hasNewLoad: true, directory: { path: '/data', replicas } },
   ],
 });
 

@@ -104,20 +104,15 @@ test.each(['lossy', 'throttled'] as const)('a busy broker is set aside if its ho
   expect(isAside()).toBe(true);
 });
 
-test('slow syncs that follow the leader move it once, and a real fault still moves it (row 111)', async () => {
-  const { stage, isAside } = await start({ slowdown: 2 });
-  const [key] = stage.world.control.states.keys();
-  const leaderNow = () => stage.world.control.states.get(key as string)?.leader as number;
-  const leaders: number[] = [];
-  for (const endMs = stage.sim.nowMs + 90_000; stage.sim.nowMs < endMs; ) {
-    leaders.push(leaderNow());
-    const heal = stage.inject(slowSyncs(40), leaderNow());
-    await stage.until(() => leaderNow() !== leaders.at(-1) || stage.sim.nowMs >= endMs, 100_000);
-    heal();
-  }
-  expect(leaders).toHaveLength(2);
-  stage.inject('sync-300', leaderNow());
-  await stage.until(() => isAside(leaders[1]), 3_000);
+test('without a load, a disk that becomes slow when it gets the leaders is set aside too (row 111)', async () => {
+  const { stage, second, isAside } = await start({ slowdown: 2 });
+  const heal = stage.inject('sync-300');
+  await stage.until(isAside, 3_000);
+  heal();
+  await stage.sim.runFor(2_000);
+  stage.inject('sync-300', second);
+  await stage.until(() => isAside(second), 4_000);
+  expect(isAside(second)).toBe(true);
 });
 
 test('a broker that was set aside also returns to an idle cluster', async () => {

@@ -4,6 +4,7 @@ import { reportedLog } from './log-status.ts';
 import { isAlive, type MetadataImage, type PartitionImage } from './metadata-image.ts';
 import { effectiveMinIsr, type Member, noLeader } from './partition-state.ts';
 import { confirmedReports, slowBrokers } from './slow-brokers.ts';
+import type { SlowReport } from './slow-reports.ts';
 import { replicaKey } from './znode-codecs.ts';
 
 export interface ReplicaSet {
@@ -32,27 +33,44 @@ export function replicaSetOf(topicId: string, partition: number, image: Partitio
  * does not add it again. Both use this function, so that neither undoes the change of the other.
  */
 export function replicaSetAside(image: MetadataImage, set: ReplicaSet): number | undefined {
-  const { brokers } = image;
-  if (confirmedReports(brokers).length === 0) return undefined;
-  const slow = slowBrokers(brokers, replicaKey(set.topicId, set.partition));
-  const [worst, second] = [...slow.values()].filter(({ brokerId }) => set.replicas.includes(brokerId));
-  if (worst === undefined || worst.stage === second?.stage) return undefined;
-  const others = set.replicas.filter((id) => id !== worst.brokerId);
-  const working = others.filter((id) => isWorking(image, set, id, others));
-  // A replica that is merely slow is recalled as soon as it may be needed. Recalling a silent one would stop writes.
-  const isLeaving = (id: number): boolean => Boolean(brokers.get(id)?.restartsSoon || brokers.get(id)?.inMaintenance);
-  const copiesMin = Math.max(2, set.minIsr);
-  const staying = set.replicas.filter((id) => !set.removing.includes(id));
-  const holdsUpMove =
-    set.adding.includes(worst.brokerId) || (staying.includes(worst.brokerId) && staying.length <= copiesMin);
-  const isRecalled = working.length < others.length || others.some(isLeaving) || holdsUpMove;
-  if (isRecalled && worst.stage !== 'silent') return undefined;
+  if (confirmedReports(image.brokers).length === 0) return undefined;
+  const [worst] = slowReplicas(image, set);
+  return worst && obstacleOf(image, set, worst) === undefined ? worst.brokerId : undefined;
+}
 
+export function slowReplicas({ brokers }: MetadataImage, { topicId, partition, replicas }: ReplicaSet): SlowReport[] {
+  const slow = slowBrokers(brokers, replicaKey(topicId, partition));
+  return [...slow.values()].filter(({ brokerId }) => replicas.includes(brokerId));
+}
+
+export type Obstacle = 'second-fault' | 'restart' | 'reassignment' | 'copies';
+
+/** Why a partition needs one of its slow replicas. */
+export function obstacleOf(
+  image: MetadataImage,
+  set: ReplicaSet,
+  { brokerId, stage }: SlowReport,
+): Obstacle | undefined {
+  const { brokers } = image;
+  const [worst, second] = slowReplicas(image, set);
+  if (worst?.brokerId !== brokerId || stage === second?.stage) return 'second-fault';
+  const others = set.replicas.filter((id) => id !== brokerId);
+  const working = others.filter((id) => isWorking(image, set, id, others));
+  const copiesMin = Math.max(2, set.minIsr);
+  // A replica that is merely slow is recalled as soon as it may be needed. Recalling a silent one would stop writes.
+  if (stage !== 'silent') {
+    const staying = set.replicas.filter((id) => !set.removing.includes(id));
+    const isLeaving = (id: number): boolean => Boolean(brokers.get(id)?.restartsSoon || brokers.get(id)?.inMaintenance);
+    if (others.some(isLeaving)) return 'restart';
+    if (working.length < others.length) return 'second-fault';
+    if (set.adding.includes(brokerId)) return 'reassignment';
+    if (staying.includes(brokerId) && staying.length <= copiesMin) return 'copies';
+  }
   const copies = set.isr.filter((member) => working.includes(member.brokerId) && isAlive(image, member));
   const hostsCount = (ids: readonly number[]): number => new Set(ids.map((id) => hostsOf(brokers).get(id))).size;
-  const hostsMin = Math.min(copiesMin, hostsCount([...working, worst.brokerId]));
-  const areEnough = copies.length >= copiesMin && hostsCount(copies.map(({ brokerId }) => brokerId)) >= hostsMin;
-  return areEnough ? worst.brokerId : undefined;
+  const hostsMin = Math.min(copiesMin, hostsCount([...working, brokerId]));
+  const areEnough = copies.length >= copiesMin && hostsCount(copies.map((copy) => copy.brokerId)) >= hostsMin;
+  return areEnough ? undefined : 'copies';
 }
 
 /** Whether a replica can store records together with `others`, without even a suspicion of a fault. */

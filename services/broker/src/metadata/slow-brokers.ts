@@ -1,7 +1,7 @@
 import { groupBy } from '@naru/runtime';
 import { brokersWithout } from './features.ts';
 import type { BrokerImage } from './metadata-image.ts';
-import { concerns, type SlowReport, slowStages } from './slow-reports.ts';
+import { concerns, isFault, type SlowReport, slowStages } from './slow-reports.ts';
 
 type Brokers = ReadonlyMap<number, BrokerImage>;
 
@@ -33,24 +33,33 @@ function cached(derive: (brokers: Brokers) => readonly SlowReport[]): (brokers: 
 }
 
 /** All reports about registered incarnations, the worst first. */
-export const currentReports: (brokers: Brokers) => readonly SlowReport[] = cached((brokers) =>
-  [...brokers.values()]
+function allReports(brokers: Brokers): readonly SlowReport[] {
+  return [...brokers.values()]
     .flatMap(({ slowReports = [] }) => slowReports)
     .filter(({ brokerId, brokerEpoch }) => brokers.get(brokerId)?.epoch === brokerEpoch)
-    .sort(worstFirst),
+    .sort(worstFirst);
+}
+
+export const currentReports: (brokers: Brokers) => readonly SlowReport[] = cached((brokers) =>
+  allReports(brokers).filter(isFault),
 );
 
 /**
- * The reports on which the cluster acts, the worst first. A broker is believed about its own disks. Its responses need
- * the reports of half of its neighbours, and of at least two, because a single observer may itself be at fault.
+ * A broker is believed about its own disks. Its responses need the reports of half of its neighbours, and of at least
+ * two, because a single observer may itself be at fault.
  */
-export const confirmedReports: (brokers: Brokers) => readonly SlowReport[] = cached((brokers) => {
-  const reports = canCompare(brokers) ? currentReports(brokers) : [];
+export const agreedReports: (brokers: Brokers) => readonly SlowReport[] = cached((brokers) => {
+  const reports = canCompare(brokers) ? allReports(brokers) : [];
   const neededCount = Math.max(2, Math.ceil(Math.min(brokers.size - 1, neighboursMax) / 2));
   const ofPeers = reports.filter(({ operation }) => operation === 'responses');
   const agreed = [...groupBy(ofPeers, ({ brokerId }) => brokerId).values()].flatMap((of) => of[neededCount - 1] ?? []);
   return [...agreed, ...reports.filter(({ operation }) => operation === 'syncs')].sort(worstFirst);
 });
+
+/** The reports on which the cluster acts, the worst first. */
+export const confirmedReports: (brokers: Brokers) => readonly SlowReport[] = cached((brokers) =>
+  agreedReports(brokers).filter(isFault),
+);
 
 const none: ReadonlyMap<number, SlowReport> = new Map();
 

@@ -6,10 +6,14 @@ import type { ZnodeFields } from './znode-fields.ts';
  * - `silent`: the operation does not complete at all.
  * - `slow`: it takes much longer than on other brokers.
  * - `recovering`: it has been normal again, but not for long enough.
+ * - An excuse: it is slow, but the broker is not set aside. Releases before 0.9.0 ignore such a report.
  */
-export const slowStages = ['silent', 'slow', 'recovering'] as const;
+export const slowStages = ['silent', 'slow', 'recovering', 'load', 'burst', 'work'] as const;
 
 export type SlowStage = (typeof slowStages)[number];
+export type Excuse = Exclude<SlowStage, 'silent' | 'slow' | 'recovering'>;
+
+export const isFault = ({ stage }: SlowReport): boolean => slowStages.indexOf(stage) < slowStages.indexOf('load');
 
 /** A part of a registration. A broker reports the responses of other brokers, and the syncs of its own disks. */
 export interface SlowReport {
@@ -22,6 +26,8 @@ export interface SlowReport {
   readonly peersMs: number;
   /** The broker responds to small probes only. */
   readonly dropsLargePackets?: boolean | undefined;
+  /** The slowness began together with a load that may move with the leaders. */
+  readonly hasNewLoad?: boolean | undefined;
   /** Set if the report concerns one of several data directories. The replicas are listed by `replicaKey`. */
   readonly directory?: { readonly path: string; readonly replicas: ReadonlySet<string> } | undefined;
 }
@@ -40,6 +46,7 @@ export function encodeSlowReports(reports: readonly SlowReport[] | undefined): u
     stage,
     ms: Math.ceil(ms),
     peers_ms: Math.ceil(peersMs),
+    new_load: flags.hasNewLoad || undefined,
     directory: directory?.path,
     drops_large_packets: flags.dropsLargePackets,
     replicas: directory && encodeReplicaList(directory.replicas),
@@ -63,6 +70,7 @@ export function decodeSlowReports(registration: ZnodeFields): readonly SlowRepor
       ms: long('ms'),
       peersMs: long('peers_ms'),
       ...(fields.flag('drops_large_packets') && { dropsLargePackets: true }),
+      ...(fields.flag('new_load') && { hasNewLoad: true }),
       ...(fields.has('directory') && {
         directory: {
           path: fields.text('directory', pathLengthMax),

@@ -44,8 +44,8 @@ export function watchSlowHosts(
     isFetchOverdue: () => impairments.isFetchOverdue,
     replicasIn: disks.all.length === 1 ? undefined : (path) => replicasIn(logs, path),
     appendedBytes: () => replicas.traffic.all.bytesIn.value + replicas.traffic.replicationBytesIn.value,
+    sentBytes: () => replicas.traffic.all.bytesOut.value + replicas.traffic.replicationBytesOut.value,
     processor: load?.processor,
-    logger,
     publish: changePublisher(context, cluster),
   });
   late.slowHosts = monitor;

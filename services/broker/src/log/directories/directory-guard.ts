@@ -197,18 +197,16 @@ export class DirectoryGuard implements BudgetedDisk {
     const { clock, syncMs } = this.#options;
     const startedMs = clock.monotonicMs();
     const allowedMs = (bytes ?? 0) / slowDiskBytesPerMs;
-    await this.run(work, 'sync', allowedMs);
+    this.monitor.syncs.started();
+    await this.run(work, 'sync', allowedMs).finally(() => this.monitor.syncs.ended(clock.monotonicMs() - startedMs));
     const durationMs = clock.monotonicMs() - startedMs;
     this.monitor.lastSync = { durationMs, overdueMs: durationMs - allowedMs };
-    this.monitor.syncs.ended(durationMs);
     if (bytes !== undefined) syncMs.observe(durationMs);
   }
 
   async read(work: () => Promise<Uint8Array>, length: number, path: string): Promise<Uint8Array> {
-    const { clock } = this.#options;
-    const startedMs = clock.monotonicMs();
     const bytes = await this.run(work, 'read', length / slowDiskBytesPerMs, path);
-    this.monitor.noteRead(bytes.length, clock.monotonicMs() - startedMs);
+    this.monitor.readBytes += bytes.length;
     return bytes;
   }
 

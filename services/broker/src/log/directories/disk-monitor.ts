@@ -36,8 +36,7 @@ export class DiskMonitor {
   /** What acknowledgements wait for. One commit of a log can need many syncs. */
   readonly commits = new LatencyMeter();
   readonly syncs = new LatencyMeter();
-  /** The bytes that were read in about the last second, and the sum of the times that each byte took. */
-  readonly reads = { bytes: 0, byteMs: 0 };
+  readBytes = 0;
   readonly budget: SpaceBudget;
   onTick: (() => void) | undefined;
   /** How long the disk has been full. */
@@ -74,16 +73,10 @@ export class DiskMonitor {
     const sync = this.oldest('sync');
     this.syncAgeMs = sync !== undefined && sync === this.#oldestSync ? this.syncAgeMs + tickMs : 0;
     this.#oldestSync = sync;
-    for (const total of ['bytes', 'byteMs'] as const) this.reads[total] *= 1_000 / (1_000 + tickMs);
     this.#sinceRefusalMs += tickMs;
     this.fullMs = this.isFull ? this.fullMs + tickMs : 0;
     if (!this.#isMeasuringSpace) void this.#measureSpace();
     this.onTick?.();
-  }
-
-  noteRead(bytes: number, durationMs: number): void {
-    this.reads.bytes += bytes;
-    this.reads.byteMs += bytes * durationMs;
   }
 
   oldest(kind?: CallKind): DiskCall | undefined {

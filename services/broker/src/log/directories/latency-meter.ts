@@ -16,8 +16,6 @@ export class LatencyMeter {
   currentMs = 0;
   /** The last values of `currentMs`. Empty if they are outdated. */
   recent: readonly number[] = [];
-  /** The typical duration in the last period, or 0. Unlike the longest, it does not grow with the number of samples. */
-  typicalMs = 0;
   #pendingCount = 0;
   #wasPending = false;
   #ended = { count: 0, totalMs: 0, totalSquares: 0 };
@@ -31,7 +29,6 @@ export class LatencyMeter {
     this.#wasPending = this.#pendingCount > 0;
   }
 
-  /** Needs no call of `started` if stalls do not matter. */
   ended(durationMs: number): void {
     if (this.#pendingCount > 0) this.#pendingCount--;
     this.#ended.count++;
@@ -43,8 +40,6 @@ export class LatencyMeter {
   endPeriod(periodMs: number, waitingMs = 0): void {
     const { count, totalMs, totalSquares } = this.#ended;
     const weightedMs = totalSquares / totalMs || 0;
-    // Many quick operations would hide a stall in the mean, but not in the time until the one in progress ends.
-    this.typicalMs = Math.max(totalMs / count || 0, weightedMs / 2);
     this.stalledMs = this.#wasPending && count === 0 ? this.stalledMs + periodMs : 0;
     this.currentMs = count > 0 ? Math.max(weightedMs, waitingMs) : Math.max(this.currentMs, this.stalledMs);
     this.idleMs = count > 0 || this.stalledMs > 0 ? 0 : this.idleMs + periodMs;

@@ -10,7 +10,8 @@ import {
 } from '@naru/runtime';
 import { LatencyMeter } from '../../log/directories/latency-meter.ts';
 import { LargeProbe } from '../large-probe.ts';
-import { Suspect } from './suspect.ts';
+import { averagedPeriods, Suspect } from './suspect.ts';
+import { Trial } from './trial.ts';
 
 /** A new connection then replaces one whose retransmissions have backed off. */
 const timeoutMs = 3_000;
@@ -41,14 +42,14 @@ export class ProbedPeer extends Suspect {
   target: ProbeTarget | undefined;
   /** The last response. A broker registers before it serves, so it is not judged before its first response. */
   response: replication.ProbeResponse | undefined;
-  /** How long at least one other neighbour has been responding. */
-  witnessedMs = 0;
   /** How much of the last period's time a probe may have waited for the work of the broker. */
   workMs = 0;
   /** The end of the last probe that was as late as a retransmission, although neither broker paused. */
   lostAtMs = Number.NEGATIVE_INFINITY;
   largeProbe: LargeProbe | undefined;
   readonly #options: ProbeOptions;
+  /** Delayed writes arrive together, and shares of a processor vary, so both are averages. */
+  readonly #strain = { limitedShare: 0, load: 0, loadOfFinding: 0 };
   #place = '';
   #distance = new Distance();
   /** The most work of the broker between two of its responses: in this period, and in the last few seconds. */
@@ -88,6 +89,7 @@ export class ProbedPeer extends Suspect {
     this.#disconnect();
     this.meter = new LatencyMeter();
     this.averageMs = 0;
+    this.trial = new Trial();
     this.slowness.reset(this.#options.clock.monotonicMs());
   }
 
@@ -98,6 +100,16 @@ export class ProbedPeer extends Suspect {
     // Only its response will tell why a probe is waiting.
     this.workMs = this.meter.stalledMs > 0 || waitingMs >= this.meter.currentMs ? peakMs : this.#work.ms;
     this.#work = { ms: 0, peakMs: fadingFactor * peakMs };
+  }
+
+  /** Whether a small processor explains the finding, and half of the load remains. It explains no silence. */
+  isStrained(isLimited: boolean, bytesPerSecond: number): boolean {
+    const strain = this.#strain;
+    strain.limitedShare += (Number(isLimited) - strain.limitedShare) / averagedPeriods;
+    strain.load += (bytesPerSecond - strain.load) / averagedPeriods;
+    if (this.finding === undefined) strain.loadOfFinding = strain.load;
+    else if (this.finding.stage === 'silent') strain.loadOfFinding = Number.POSITIVE_INFINITY;
+    return strain.limitedShare > 1 / 2 && strain.load > strain.loadOfFinding / 2;
   }
 
   readonly probe = (): void => {

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { monitors } from '../testing/slow-host-monitors.ts';
 
 test.each([3, 4, 12])('the slow one of %i brokers is found', async (count) => {
@@ -25,12 +25,22 @@ test('a delay that lasts becomes the distance of a broker', async () => {
 });
 
 test.each([true, false])('the long turns of a busy broker are no fault, but its silence is (%s)', async (isOld) => {
-  const { first, slowAfter, everSlow } = await monitors(3, { cpuShare: 0.9, isOld });
+  const { first, slowAfter, everSlow, tolerated } = await monitors(3, { cpuShare: 0.9, isOld });
   first.node.starve(0.1, 200);
   await slowAfter(25_000);
   expect(everSlow).toEqual([]);
+  expect(tolerated()).toEqual(['0 responses work']);
   first.responseMs = 60_000;
   expect(await slowAfter(2_000)).toEqual(['0 responses silent']);
+});
+
+test('turns that outlast a period delay the responses and syncs of a busy broker, and are no fault', async () => {
+  const { first, slowAfter, everSlow } = await monitors(3, { cpuShare: 0.9 });
+  first.node.starve(0.1, 400);
+  await slowAfter(1_000);
+  first.syncMs = 60;
+  await slowAfter(25_000);
+  expect(everSlow).toEqual([]);
 });
 
 test.each([0.05, 0.4])('earlier work of %f cores does not delay the finding of a starved broker', async (cpuShare) => {
@@ -45,7 +55,7 @@ test.each([0.05, 0.4])('earlier work of %f cores does not delay the finding of a
 test('a broker at its CPU limit is slow only if the others have a higher limit', async () => {
   const { hosts, first, slowAfter } = await monitors();
   for (const host of hosts) host.limitCores = 0.5;
-  first.cpuShare = 0.5;
+  Object.assign(first, { cpuShare: 1, restsInPauses: true });
   await slowAfter(2_500);
   first.node.starve(0.5, 100);
   expect(await slowAfter(6_000)).toEqual([]);
@@ -131,35 +141,86 @@ test.each([0.003, 0.01, 0.03])('nobody is slow while all hosts lose the share %f
   expect(everSlow).toEqual([]);
 });
 
-test.each([
-  ['wait behind a replay', { syncMs: 60, readBytesPerMs: 100_000, readMs: 30 }, []],
-  ['are slow beside cached reads', { syncMs: 60, readBytesPerMs: 100_000, readMs: 1 }, ['0 syncs slow']],
-  ['are as slow as a few reads', { syncMs: 60, readBytesPerMs: 2_000, readMs: 60 }, ['0 syncs slow']],
-  ['take longer than a queue explains', { syncMs: 700, readBytesPerMs: 20_000, readMs: 700 }, ['0 syncs slow']],
-])('syncs that %s', async (_, disk, expected) => {
-  const { first, slowAfter } = await monitors();
-  Object.assign(first, disk);
-  expect(await slowAfter(4_000)).toEqual(expected);
-});
+describe.each([
+  ['syncs', 'syncMs', 'readBytesPerMs'],
+  ['responses', 'responseMs', 'sentBytesPerMs'],
+] as const)('slow %s that pass from the first broker to the second', (operation, time, load) => {
+  const [idle, loaded] = [
+    { [time]: 2, [load]: 0 },
+    { [time]: 2, [load]: 20_000 },
+  ];
+  const saturated = { ...loaded, [time]: 80 };
 
-test.each([
-  ['is load for five minutes', 0, 60, []],
-  ['is a fault if it is much worse', 0, 300, ['1 syncs slow']],
-  ['is a fault if the first outlasted the move', 8_000, 60, ['1 syncs slow']],
-])('slowness that passes to the next broker %s', async (_, outlastsMs, syncMs, expected) => {
-  const { hosts, first, slowAfter } = await monitors();
-  first.syncMs = 60;
-  expect(await slowAfter(2_500 + outlastsMs)).toEqual(['0 syncs slow']);
-  first.syncMs = 2;
-  Object.assign(hosts[1] ?? {}, { syncMs });
-  expect(await slowAfter(10_000)).toEqual(expected);
-  expect(await slowAfter(expected.length === 0 ? 295_000 : 0)).toEqual(['1 syncs slow']);
+  /** Each state lasts for three seconds, and the first broker's last one gets it set aside. */
+  async function move(ofFirst: readonly object[], ofSecond: readonly object[]) {
+    const cluster = await monitors();
+    const [first, second, third] = cluster.hosts as unknown as [object, object, object];
+    const pass = async (host: object, states: readonly object[]): Promise<void> => {
+      for (const state of states) {
+        Object.assign(host, state);
+        await cluster.slowAfter(3_000);
+      }
+    };
+    await pass(first, ofFirst);
+    expect(await cluster.slowAfter(0)).toEqual([`0 ${operation} slow`]);
+    Object.assign(first, idle);
+    await pass(second, ofSecond);
+    await cluster.slowAfter(5_000);
+    return { ...cluster, first, second, third };
+  }
+
+  test.each([
+    ['without a load', [{ [time]: 80 }], [{ [time]: 80 }]],
+    ['if the load does not pass with them', [saturated], [{ [time]: 80 }]],
+    ['if the first broker had carried the load well', [loaded, saturated], [saturated]],
+    ['if the second broker has carried the load well', [saturated], [loaded, saturated]],
+    ['if they become much worse', [saturated], [{ ...saturated, [time]: 400 }]],
+  ])('are a fault %s', async (_, ofFirst, ofSecond) => {
+    const { slowAfter } = await move(ofFirst, ofSecond);
+    expect(await slowAfter(0)).toEqual([`1 ${operation} slow`]);
+  });
+
+  test('are tolerated while the load lasts, also when it returns to the first broker', async () => {
+    const { first, second, slowAfter, tolerated } = await move([saturated], [saturated]);
+    expect(await slowAfter(400_000)).toEqual([]);
+    expect(tolerated()).toEqual([`1 ${operation} load`]);
+    Object.assign(second, idle);
+    Object.assign(first, saturated);
+    expect(await slowAfter(40_000)).toEqual([]);
+    expect(tolerated()).toEqual([`0 ${operation} load`]);
+    Object.assign(first, { [load]: 0 });
+    expect(await slowAfter(5_000)).toEqual([`0 ${operation} slow`]);
+  });
+
+  test('do not excuse a third broker', async () => {
+    const { second, third, slowAfter } = await move([saturated], [saturated]);
+    Object.assign(second, idle);
+    Object.assign(third, saturated);
+    expect(await slowAfter(4_000)).toEqual([`2 ${operation} slow`]);
+  });
+
+  test('are forgotten half a minute after the load, also in an idle cluster', async () => {
+    const { hosts, second, slowAfter, tolerated, probesIn } = await move([saturated], [saturated]);
+    Object.assign(second, idle);
+    for (const host of hosts) host.bytesPerMs = 0;
+    await slowAfter(35_000);
+    expect(tolerated()).toEqual([]);
+    expect(await probesIn(10_000)).toBe(0);
+  });
+
+  test('are a fault again if the first broker alone cannot carry the load', async () => {
+    const { first, second, slowAfter } = await move([saturated], [loaded]);
+    Object.assign(second, idle);
+    Object.assign(first, saturated);
+    expect(await slowAfter(3_000)).toEqual([`0 ${operation} slow`]);
+  });
 });
 
 test('a disk at full load is compared only with disks that have a similar load', async () => {
-  const { hosts, first, slowAfter } = await monitors();
+  const { hosts, first, slowAfter, tolerated } = await monitors();
   Object.assign(first, { bytesPerMs: 100_000, syncMs: 150 });
   expect(await slowAfter(4_000)).toEqual([]);
+  expect(tolerated()).toEqual(['0 syncs burst']);
   for (const host of hosts) host.bytesPerMs = 100_000;
   expect(await slowAfter(4_000)).toEqual(['0 syncs slow']);
 });
@@ -187,7 +248,8 @@ test.each([
   ['is not slow', 20, Array(10).fill(20), []],
   ['is not slow', 45, [4, 5, 6, 8, 9, 11, 13, 16, 23], []],
   ['is slow', 200, Array(50).fill(1), ['0 syncs slow']],
-  ['is slow', 25, Array(5).fill(25), ['0 syncs slow']],
+  ['is not slow', 25, Array(5).fill(25), []],
+  ['is slow', 70, Array(20).fill(70), ['0 syncs slow']],
 ])('beside commits of 20 ms, a disk %s with the syncs %i and %j', async (_, syncMs, furtherSyncsMs, expected) => {
   const { hosts, first, slowAfter } = await monitors();
   for (const host of hosts) host.syncMs = 20;
@@ -199,4 +261,18 @@ test('a period in which no sync ends is slow, even if the disk has not counted i
   const { first, slowAfter } = await monitors();
   Object.assign(first, { syncMs: 990, commitsMax: 1 });
   expect(await slowAfter(2_000)).toEqual(['0 syncs slow']);
+});
+
+test.each([1, 2, 3])('a disk with many more syncs of the same varying durations is not slow: seed %i', async (seed) => {
+  const { hosts, first, slowAfter, everSlow } = await monitors(3, {}, seed);
+  const { random, timers } = first.node.runtime;
+  const drawMs = (): number => -15 * Math.log(1 - random.nextFloat());
+  const vary = (): void => {
+    for (const host of hosts) host.syncMs = drawMs();
+    first.furtherSyncsMs = Array.from({ length: 10 }, drawMs);
+    timers.after(50, vary);
+  };
+  vary();
+  await slowAfter(120_000);
+  expect(everSlow).toEqual([]);
 });

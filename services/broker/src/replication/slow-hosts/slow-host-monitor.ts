@@ -1,14 +1,12 @@
-import type { Logger } from '@naru/observability';
 import type { Rpc, replication } from '@naru/rpc';
 import { busyShareMin, type Clock, type Processor, type Timer, type Timers, untilNextTick } from '@naru/runtime';
 import { type DiskMonitor, tickMs } from '../../log/directories/disk-monitor.ts';
 import { recentPeriods } from '../../log/directories/latency-meter.ts';
 import { addressOf } from '../../metadata/endpoint.ts';
 import type { BrokerImage } from '../../metadata/metadata-image.ts';
-import { canCompare, confirmedReports, currentReports, neighboursOf } from '../../metadata/slow-brokers.ts';
-import type { SlowReport } from '../../metadata/slow-reports.ts';
-import { type DiskJudgement, hasOneLossyLink, judgeDisk, judgeResponses, type Observer } from './judgements.ts';
-import { MovingLoad } from './moving-load.ts';
+import { agreedReports, canCompare, currentReports, neighboursOf } from '../../metadata/slow-brokers.ts';
+import { isFault, type SlowReport } from '../../metadata/slow-reports.ts';
+import { hasOneLossyLink, judgeDisk, judgeResponses, type Observer } from './judgements.ts';
 import { ProbedPeer } from './probed-peer.ts';
 import { Suspect } from './suspect.ts';
 
@@ -41,15 +39,17 @@ export interface SlowHostMonitorOptions {
   readonly disks: readonly DiskMonitor[];
   /** The replicas in a data directory, by `replicaKey`. Undefined if the broker has one directory. */
   readonly replicasIn: ((directory: string) => readonly string[]) | undefined;
-  /** The total since the start of the process. */
+  /** The totals since the start of the process. */
   readonly appendedBytes: () => number;
+  readonly sentBytes: () => number;
   readonly processor: Processor | undefined;
-  readonly logger: Logger;
   /** Whether a leader has let a fetch of this broker wait for longer than the fetch asked for. */
   readonly isFetchOverdue: () => boolean;
   /** Called at every tick. */
   readonly publish: (reports: readonly SlowReport[]) => void;
 }
+
+type Sample = Record<'atMs' | 'lateMs' | 'appendedBytes' | 'sentBytes', number> & { readBytes: readonly number[] };
 
 /**
  * Compares the responses of this broker's neighbours with each other, and its own syncs with theirs. The result
@@ -61,15 +61,12 @@ export class SlowHostMonitor {
   readonly #peers = new Map<number, ProbedPeer>();
   #neighbours: readonly ProbedPeer[] = [];
   #brokers: ReadonlyMap<number, BrokerImage> | undefined;
-  readonly #load = new MovingLoad();
   /** The last ticks. */
-  #samples: readonly { readonly atMs: number; readonly lateMs: number; readonly appendedBytes: number }[] = [];
+  #samples: readonly Sample[] = [];
   #appendedBytes = 0;
   #activeAtMs = Number.NEGATIVE_INFINITY;
   #alertUntilMs = 0;
-  readonly #disks: readonly { readonly disk: DiskMonitor; readonly suspect: Suspect; last?: DiskJudgement }[];
-  /** The typical call of the slowest directory, in the last periods that had one. */
-  #callsMs: readonly number[] = [];
+  readonly #disks: readonly { readonly disk: DiskMonitor; readonly suspect: Suspect }[];
   #dueAtMs = 0;
   #timer: Timer | undefined;
 
@@ -84,16 +81,19 @@ export class SlowHostMonitor {
     const { clock, disks, silenceMsMax, processor } = this.#options;
     if (isSuspicious) this.#alertUntilMs = clock.monotonicMs() + alertMs;
     if (isSuspicious) processor?.watch();
-    const times = disks.flatMap(({ commits }) => commits.recentMs ?? []);
+    const used = disks.filter(({ commits }) => commits.recentMs !== undefined);
+    const slowestMs = (meter: 'commits' | 'syncs'): number | undefined =>
+      used.length === 0 ? undefined : Math.max(...used.map((disk) => disk[meter].recentMs ?? 0));
     return {
       silenceMsMax,
       isBusy: (processor?.usedShare ?? 0) > busyShareMin,
       workMs: processor?.workMs,
       pausedMs: processor?.pausedMs,
       availableShare: processor?.availableShare,
-      syncMs: times.length === 0 ? undefined : Math.max(...times),
-      callMs: times.length === 0 || this.#callsMs.length === 0 ? undefined : Math.max(...this.#callsMs),
-      bytesPerSecond: this.#bytesPerSecond,
+      syncMs: slowestMs('commits'),
+      callMs: slowestMs('syncs'),
+      bytesPerSecond: this.#perSecond((each) => each.appendedBytes),
+      sentBytesPerSecond: this.#perSecond((each) => each.sentBytes),
     };
   }
 
@@ -123,23 +123,28 @@ export class SlowHostMonitor {
   }
 
   readonly #tick = (): void => {
-    const { clock, processor, stallMsMax, publish } = this.#options;
+    const { clock, processor, stallMsMax, sentBytes, publish } = this.#options;
     const nowMs = clock.monotonicMs();
     const lateMs = Math.max(0, nowMs - this.#dueAtMs);
     this.#tickLater();
     const brokers = this.#options.brokers();
     this.#follow(brokers);
     for (const { suspect } of this.#disks) suspect.endPeriod();
+    for (const { disk } of this.#disks) disk.syncs.endPeriod(tickMs);
     for (const peer of this.#neighbours) peer.tick(nowMs);
     if (!this.#isActive(nowMs)) {
       this.#samples = [];
       return;
     }
-    const sample = { atMs: nowMs, lateMs, appendedBytes: this.#appendedBytes };
+    const readBytes = this.#disks.map(({ disk }) => disk.readBytes);
+    const sample = { atMs: nowMs, lateMs, appendedBytes: this.#appendedBytes, sentBytes: sentBytes(), readBytes };
     this.#samples = [...this.#samples.slice(-recentPeriods), sample];
     processor?.update(this.#neighbours.flatMap(({ response }) => response?.availableShare ?? []));
     const ownDelayMs = Math.max(...this.#samples.map((each) => each.lateMs));
-    this.#judge({ ownDelayMs, nowMs, bytesPerSecond: this.#bytesPerSecond, stallMsMax });
+    this.#judge(
+      { ownDelayMs, nowMs, bytesPerSecond: this.#perSecond((each) => each.appendedBytes), stallMsMax },
+      brokers,
+    );
     if (this.#isSuspicious || currentReports(brokers).length > 0) processor?.watch();
     publish(this.#reports());
     for (const peer of this.#neighbours) {
@@ -151,8 +156,7 @@ export class SlowHostMonitor {
   #follow(brokers: ReadonlyMap<number, BrokerImage>): void {
     if (brokers === this.#brokers) return;
     this.#brokers = brokers;
-    const { brokerId, interBrokerListener, clock, publish } = this.#options;
-    this.#load.observe(confirmedReports(brokers), clock.monotonicMs());
+    const { brokerId, interBrokerListener, publish } = this.#options;
     // After the loss of one of three brokers, the reports still tell the leaders which broker to recall.
     const isWatching = canCompare(brokers) || (brokers.size === 2 && currentReports(brokers).length > 0);
     const neighbours = brokers.has(brokerId) && isWatching ? neighboursOf(brokers, brokerId) : [];
@@ -175,8 +179,9 @@ export class SlowHostMonitor {
     if (bytes !== this.#appendedBytes || isFetchOverdue()) this.#activeAtMs = nowMs;
     this.#appendedBytes = bytes;
     if (nowMs < Math.max(this.#activeAtMs + activeMs, this.#alertUntilMs)) return true;
-    if (this.#disks.some(({ suspect }) => suspect.meter.recentMs !== undefined || suspect.finding)) return true;
-    return this.#neighbours.some(({ needsProbe, slowness, finding }) => needsProbe || slowness.isSuspected || finding);
+    if (this.#disks.some(({ suspect }) => suspect.meter.recentMs !== undefined) || this.#reports().length > 0)
+      return true;
+    return this.#neighbours.some(({ needsProbe, slowness }) => needsProbe || slowness.isSuspected);
   }
 
   get #isSuspicious(): boolean {
@@ -193,47 +198,47 @@ export class SlowHostMonitor {
     return nowMs < this.#activeAtMs + alertMs ? activePauseMs : undefined;
   };
 
-  #judge(observer: Observer): void {
-    const { nowMs } = observer;
+  #judge(observer: Observer, brokers: ReadonlyMap<number, BrokerImage>): void {
+    const reportsFor = (id: number, name: SlowReport['operation']): SlowReport[] =>
+      agreedReports(brokers).filter((each) => each.operation === name && (each.brokerId !== id || !isFault(each)));
     const responses = this.#neighbours.flatMap((peer) => (!isStalled(peer) && peer.response) || []);
-    for (const each of this.#disks) {
-      each.disk.syncs.endPeriod(tickMs);
-      each.last = judgeDisk(each.disk, each.last, observer, responses);
-      each.suspect.add(each.last, nowMs);
+    for (const [index, { disk, suspect }] of this.#disks.entries()) {
+      const load = this.#perSecond(({ readBytes }) => readBytes[index] ?? 0);
+      suspect.add(
+        judgeDisk(disk, observer, responses, load),
+        reportsFor(this.#options.brokerId, 'syncs'),
+        observer.nowMs,
+      );
     }
-    const slowestMs = Math.max(...this.#disks.map(({ last }) => last?.waitedMs ?? 0));
-    if (slowestMs > 0) this.#callsMs = [...this.#callsMs.slice(1 - recentPeriods), slowestMs];
-    for (const peer of this.#neighbours) {
+    for (const [id, peer] of this.#peers) {
+      if (peer.response?.silenceMsMax === undefined) continue;
       const others = this.#neighbours.filter((other) => other !== peer && other.response !== undefined);
-      // If no neighbour responds, the fault is probably in this broker's own network, or in that of all.
-      peer.witnessedMs = others.every(isStalled) ? 0 : peer.witnessedMs + tickMs;
-      if (peer.response?.silenceMsMax !== undefined) peer.add(judgeResponses(peer, others, observer), nowMs);
+      peer.add(judgeResponses(peer, others, observer), reportsFor(id, 'responses'), observer.nowMs);
     }
   }
 
   #reports(): readonly SlowReport[] {
-    const { brokerId: ownId, replicasIn, clock, logger } = this.#options;
+    const { brokerId: ownId, replicasIn } = this.#options;
     const reports: SlowReport[] = [];
-    for (const [brokerId, { finding, target, largeProbe }] of this.#peers) {
+    for (const [brokerId, { trial, finding = trial.tolerated, target, largeProbe }] of this.#peers) {
       const cause = largeProbe?.isFailing && { dropsLargePackets: true };
       if (finding && target)
         reports.push({ ...finding, ...cause, brokerId, brokerEpoch: target.brokerEpoch, operation: 'responses' });
     }
     const brokerEpoch = this.#brokers?.get(ownId)?.epoch;
     for (const { disk, suspect } of this.#disks) {
-      if (suspect.finding === undefined || brokerEpoch === undefined) continue;
+      const finding = suspect.finding ?? suspect.trial.tolerated;
+      if (finding === undefined || brokerEpoch === undefined) continue;
       const directory = replicasIn && { path: disk.directory, replicas: new Set(replicasIn(disk.directory)) };
-      reports.push({ ...suspect.finding, brokerId: ownId, brokerEpoch, operation: 'syncs', directory });
+      reports.push({ ...finding, brokerId: ownId, brokerEpoch, operation: 'syncs', directory });
     }
-    return this.#load.faultsAmong(reports, clock.monotonicMs(), ({ brokerId, operation, ms }) =>
-      logger.warn({ brokerId, operation, ms }, 'the slowness follows the leaders, so it is treated as load'),
-    );
+    return reports;
   }
 
-  get #bytesPerSecond(): number {
+  #perSecond(totalOf: (sample: Sample) => number): number {
     const [first, last] = [this.#samples[0], this.#samples.at(-1)];
     if (first === undefined || last === undefined || first === last) return 0;
-    return (1_000 * (last.appendedBytes - first.appendedBytes)) / (last.atMs - first.atMs);
+    return (1_000 * (totalOf(last) - totalOf(first))) / (last.atMs - first.atMs);
   }
 }
 

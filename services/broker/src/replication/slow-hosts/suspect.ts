@@ -1,22 +1,30 @@
 import { isMuchSlower, Slowness } from '@naru/runtime';
 import { tickMs } from '../../log/directories/disk-monitor.ts';
 import { LatencyMeter } from '../../log/directories/latency-meter.ts';
-import type { SlowReport } from '../../metadata/slow-reports.ts';
-import { Relapse, type Strain } from './relapse.ts';
+import type { Excuse, SlowReport } from '../../metadata/slow-reports.ts';
+import { Trial } from './trial.ts';
 
-const averagedPeriods = 16;
+export const averagedPeriods = 16;
 /** Only the beginning of a stall counts as slowness, so that the tolerated silence alone limits a single stall. */
 const countedStallMs = 3 * tickMs;
 
 /** What one period says about a disk or a neighbour. */
 export interface Judgement {
+  /** The time of one operation, and for how long none has ended. */
+  readonly ms: number;
+  readonly stalledMs: number;
   /** The time of the same operation elsewhere. Without it, the period counts as normal. */
   readonly normalMs: number | undefined;
-  /** The part of the time that the load explains. */
-  readonly excusedMs?: number;
+  /** Its time on a host without any delay. */
+  readonly bestMs: number;
+  /** The part of the time that a burst of writes, or the work of the processor, explains. */
+  readonly excused: { readonly by: Excuse; readonly ms: number };
+  /** The bytes per second that would move with the leaders. */
+  readonly load: number;
   /** A slow period counts twice, and suffices to renew a finding. */
   readonly isCertain?: boolean;
-  readonly strain?: Strain;
+  /** Its processor is so small that it would be slow again with its leaders. */
+  readonly isLimited?: boolean;
   /** Set if the operation has stalled for too long, to its time elsewhere. */
   readonly silentBesideMs: number | undefined;
 }
@@ -24,22 +32,20 @@ export interface Judgement {
 /** Adds up the judgements about one disk or neighbour to a finding. */
 export class Suspect {
   readonly slowness = new Slowness();
+  trial = new Trial();
   meter: LatencyMeter;
-  /** The usual time of the operation. A fault that was found does not count. */
+  /** The usual time of the operation. A fault or a load that was found does not count. */
   averageMs = 0;
   #isSilent = false;
-  /** The current finding includes a silence, which no limit explains. */
-  #wasSilent = false;
   #figures = { ms: 0, peersMs: 0 };
-  readonly #relapse = new Relapse();
 
   constructor(meter = new LatencyMeter()) {
     this.meter = meter;
   }
 
-  get finding(): Pick<SlowReport, 'stage' | 'ms' | 'peersMs'> | undefined {
+  get finding(): Pick<SlowReport, 'stage' | 'ms' | 'peersMs' | 'hasNewLoad'> | undefined {
     const { stage } = this.slowness;
-    return stage && { stage: this.#isSilent ? 'silent' : stage, ...this.#figures };
+    return stage && { stage: this.#isSilent ? 'silent' : stage, ...this.#figures, hasNewLoad: this.trial.tookPart };
   }
 
   endPeriod(waitingMs = 0): void {
@@ -47,26 +53,31 @@ export class Suspect {
     meter.endPeriod(tickMs, waitingMs);
     this.#isSilent &&= meter.stalledMs > 0;
     const stepMs = (meter.currentMs - this.averageMs) / averagedPeriods;
-    if (meter.idleMs === 0) this.averageMs = this.finding ? 0 : this.averageMs + stepMs;
+    const isExplained = this.finding !== undefined || this.trial.tolerated?.stage === 'load';
+    if (meter.idleMs === 0) this.averageMs = isExplained ? 0 : this.averageMs + stepMs;
   }
 
-  add({ normalMs, excusedMs = 0, isCertain, strain, silentBesideMs }: Judgement, nowMs: number): void {
-    const { idleMs, stalledMs, currentMs, recent } = this.meter;
-    const isBetweenOperations = idleMs > 0 && recent.length > 0;
+  add(judgement: Judgement, reports: readonly SlowReport[], nowMs: number): void {
+    const { ms, stalledMs, normalMs = Infinity, bestMs, excused, isCertain, isLimited, silentBesideMs } = judgement;
+    const { finding, slowness, trial, meter } = this;
+    trial.observe(judgement.load, !slowness.isSuspected && !isMuchSlower(ms, bestMs), nowMs);
+    const isBetweenOperations = meter.idleMs > 0 && meter.recent.length > 0;
     if (!isBetweenOperations && stalledMs <= countedStallMs) {
-      const isSlow =
-        idleMs === 0 && normalMs !== undefined && isMuchSlower(currentMs - excusedMs, normalMs, Boolean(this.finding));
-      if (isSlow) this.#figures = { ms: Math.max(...recent), peersMs: normalMs };
-      this.#wasSilent &&= this.finding !== undefined;
-      const isFound = this.finding !== undefined && !this.#wasSilent;
-      this.slowness.observe(isSlow, nowMs, strain && this.#relapse.observe(isFound, isSlow, strain, nowMs));
-      if (isSlow && isCertain && this.finding) this.slowness.declareSlow(nowMs);
-      else if (isSlow && isCertain) this.slowness.observe(true, nowMs);
+      const isLate = (ms: number): boolean => meter.idleMs === 0 && isMuchSlower(ms, normalMs, Boolean(finding));
+      const figures = { ms: Math.max(...meter.recent), peersMs: normalMs };
+      const isLoad = finding === undefined && trial.excuses(figures.ms, reports);
+      const isSlow = isLate(ms - excused.ms) && !isLoad;
+      if (isSlow) this.#figures = figures;
+      slowness.observe(isSlow, nowMs, isLimited);
+      if (isSlow && isCertain && this.finding) slowness.declareSlow(nowMs);
+      else if (isSlow && isCertain) slowness.observe(true, nowMs);
+      if (this.finding && !finding) trial.tookPart = trial.hasNewLoad;
+      trial.count(isLate(ms) && !isSlow ? { ...figures, stage: isLoad ? 'load' : excused.by } : undefined, nowMs);
     }
     if (silentBesideMs === undefined) return;
-    if (!this.#isSilent) this.#figures = { ms: stalledMs, peersMs: silentBesideMs };
+    if (!this.#isSilent) this.#figures = { ms: meter.stalledMs, peersMs: silentBesideMs };
     this.#isSilent = true;
-    this.#wasSilent = true;
-    this.slowness.declareSlow(nowMs);
+    trial.tookPart = false;
+    slowness.declareSlow(nowMs);
   }
 }

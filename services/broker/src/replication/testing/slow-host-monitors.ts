@@ -1,13 +1,13 @@
-import { silentLogger } from '@naru/observability';
 import type { Rpc, replication } from '@naru/rpc';
 import { type Address, type Runtime, sleep } from '@naru/runtime';
-import { createSimulation } from '@naru/runtime/simulated';
+import { createSimulation, type SimulatedNode } from '@naru/runtime/simulated';
 import { ProcessorMeter } from '@naru/service-process';
 import { DiskMonitor, tickMs } from '../../log/directories/disk-monitor.ts';
 import { SpaceBudget } from '../../log/directories/space-budget.ts';
 import { supportedFeatures } from '../../metadata/features.ts';
 import type { BrokerImage } from '../../metadata/metadata-image.ts';
-import { confirmedReports } from '../../metadata/slow-brokers.ts';
+import { agreedReports, confirmedReports } from '../../metadata/slow-brokers.ts';
+import { isFault, type SlowReport } from '../../metadata/slow-reports.ts';
 import { defaultSilenceMsMax, SlowHostMonitor } from '../slow-hosts/slow-host-monitor.ts';
 
 /** A commit consists of a sync of `syncMs`, followed by those of `furtherSyncsMs`. */
@@ -19,9 +19,11 @@ const healthy = {
   furtherSyncsMs: [] as number[],
   cpuShare: 0.05,
   limitCores: 2,
+  /** A paused process uses no processor time, as at a CPU limit. Otherwise, its pauses are long turns of work. */
+  restsInPauses: false,
   bytesPerMs: 10,
   readBytesPerMs: 0,
-  readMs: 0,
+  sentBytesPerMs: 0,
   commitsMax: Infinity,
   addedClockMs: 0,
   /** The broker responds like release 0.7.0. */
@@ -31,33 +33,37 @@ type Host = typeof healthy;
 
 function diskOf(host: Host, { disk: files, timers }: Runtime) {
   const disk = new DiskMonitor(files, '/data', new SpaceBudget({ isInternalTopic: () => false }));
-  const totals = { bytes: 0, commits: 0, ms: 0 };
+  const totals = { bytes: 0, sentBytes: 0, commits: 0, ms: 0 };
   const write = () => {
     const { syncMs, furtherSyncsMs, bytesPerMs } = host;
     totals.bytes += 50 * bytesPerMs;
     totals.ms += 50;
-    disk.noteRead(50 * host.readBytesPerMs, host.readMs);
+    totals.sentBytes += 50 * host.sentBytesPerMs;
+    disk.readBytes += 50 * host.readBytesPerMs;
     if (totals.ms % tickMs === 0) disk.tick();
     timers.after(50, write);
     if (bytesPerMs === 0 || totals.commits >= host.commitsMax) return;
     totals.commits++;
     disk.commits.started();
+    disk.syncs.started();
     const commitMs = furtherSyncsMs.reduce((sum, ms) => sum + ms, syncMs);
     timers.after(commitMs, () => {
+      for (const _ of furtherSyncsMs) disk.syncs.started();
       for (const ms of [syncMs, ...furtherSyncsMs]) disk.syncs.ended(ms);
       totals.commits--;
       disk.commits.ended(commitMs);
     });
   };
   write();
-  return { disks: [disk], appendedBytes: () => totals.bytes };
+  return { disks: [disk], appendedBytes: () => totals.bytes, sentBytes: () => totals.sentBytes };
 }
 
-function processOf(host: Host, runtime: Runtime) {
+function processOf(host: Host, node: SimulatedNode) {
+  const { runtime } = node;
   const { clock, timers } = runtime;
   let last = { atMs: clock.monotonicMs(), cpuMs: 0 };
   const cpuMs = () => {
-    const atMs = clock.monotonicMs();
+    const atMs = clock.monotonicMs() - (host.restsInPauses ? node.pausedMs : 0);
     last = { atMs, cpuMs: last.cpuMs + host.cpuShare * (atMs - last.atMs) };
     return last.cpuMs;
   };
@@ -82,7 +88,6 @@ const fixedOptions = {
   silenceMsMax: defaultSilenceMsMax,
   stallMsMax: defaultSilenceMsMax,
   replicasIn: undefined,
-  logger: silentLogger,
   isFetchOverdue: () => false,
 };
 
@@ -93,7 +98,8 @@ export async function monitors(count = 3, first: Partial<Host> = {}, seed = 111)
   const hosts = nodes.map((node, id) => ({ ...healthy, ...(id === 0 && first), node }));
   const hostOf = (id: number) => hosts[id] as (typeof hosts)[number];
   let brokers = new Map(hosts.map((_, id) => [id, imageOf(id)]));
-  const slow = () => confirmedReports(brokers).map((each) => `${each.brokerId} ${each.operation} ${each.stage}`);
+  const textOf = ({ brokerId, operation, stage }: SlowReport): string => `${brokerId} ${operation} ${stage}`;
+  const slow = () => confirmedReports(brokers).map(textOf);
   const everSlow: string[] = [];
   let probesCount = 0;
   const send = (from: number, to: number) => {
@@ -116,7 +122,7 @@ export async function monitors(count = 3, first: Partial<Host> = {}, seed = 111)
     return new SlowHostMonitor({
       ...fixedOptions,
       ...diskOf(host, runtime),
-      ...processOf(host, runtime),
+      ...processOf(host, host.node),
       brokerId,
       rpc: { connect } as unknown as Rpc,
       brokers: () => brokers,
@@ -132,6 +138,7 @@ export async function monitors(count = 3, first: Partial<Host> = {}, seed = 111)
     hosts,
     first: hostOf(0),
     everSlow,
+    tolerated: () => agreedReports(brokers).flatMap((each) => (isFault(each) ? [] : textOf(each))),
     slowAfter: async (ms: number) => {
       await sim.runFor(ms);
       return slow();

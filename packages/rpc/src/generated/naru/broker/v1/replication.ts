@@ -98,7 +98,11 @@ export interface ProbeResponse {
     | number
     | undefined;
   /** A running total of the time for which it may have paused for any reason. Absent before 0.8.0. */
-  pausedMs?: number | undefined;
+  pausedMs?:
+    | number
+    | undefined;
+  /** The rate at which it sends records to consumers and followers. Absent before 0.9.0. */
+  sentBytesPerSecond?: number | undefined;
 }
 
 export interface RelayRequest {
@@ -443,6 +447,7 @@ function createBaseProbeResponse(): ProbeResponse {
     workMs: undefined,
     availableShare: undefined,
     pausedMs: undefined,
+    sentBytesPerSecond: undefined,
   };
 }
 
@@ -477,6 +482,9 @@ export const ProbeResponse: MessageFns<ProbeResponse> = {
     }
     if (message.pausedMs !== undefined) {
       writer.uint32(73).double(message.pausedMs);
+    }
+    if (message.sentBytesPerSecond !== undefined) {
+      writer.uint32(81).double(message.sentBytesPerSecond);
     }
     return writer;
   },
@@ -572,6 +580,14 @@ export const ProbeResponse: MessageFns<ProbeResponse> = {
             }
 
             message.pausedMs = reader.double();
+            continue;
+          }
+          case 10: {
+            if (tag !== 81) {
+              break;
+            }
+
+            message.sentBytesPerSecond = reader.double();
             continue;
           }
         }

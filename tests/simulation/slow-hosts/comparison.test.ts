@@ -1,0 +1,61 @@
+// Row 111. `npm run sim:slow-hosts` plays all cases, and compares them with earlier releases.
+import { describe, expect, test } from 'vitest';
+import { isInHistory } from '../../compatibility/release-code.ts';
+import { releases } from '../../compatibility/releases.ts';
+import { play } from './cases.ts';
+import type { Cluster, Version } from './cluster.ts';
+import { regressionsOf } from './verdict.ts';
+
+const options = { timeout: 180_000 };
+const run = (name: string, ...versions: Version[]) => play({ name, versions, seed: 1 });
+
+const toleratedIn = ({ hosts }: Cluster): string[] =>
+  hosts.flatMap(({ broker }) =>
+    (broker?.consoleParts.conditions.report() ?? []).flatMap(({ name, text }) =>
+      name === 'slowness-tolerated' ? text : [],
+    ),
+  );
+
+test.each(['idle/sync-300+sync-300', 'replay/degraded'])('%s ends with quick writes', options, async (name) => {
+  const { medianMs, cluster } = await run(name);
+  expect(medianMs).toBeLessThan(10);
+  expect(toleratedIn(cluster)).toEqual([]);
+});
+
+test('a replay that saturates any disk moves its leader once and back, and a condition says so', options, async () => {
+  const { movesCount, cluster } = await run('replay-fills-disk/none');
+  expect(movesCount).toBe(2);
+  const text = /broker 1 on b1 has recently needed \d+ ms to sync .* followed a load .* until that load ends/;
+  expect(toleratedIn(cluster)).toEqual([expect.stringMatching(text)]);
+});
+
+test('a condition says why a partition needs a slow broker', options, async () => {
+  const { cluster } = await run('idle/sync-300');
+  const { sim, hosts } = cluster;
+  const maintenance = hosts[1].broker?.maintenance ?? expect.unreachable();
+  await sim.complete(maintenance.begin());
+  await sim.runFor(3_000);
+  const stays = 'broker 1 on b1 needs \\d+ ms .* stays in the ISR of measured-0, measured-1, measured-2, because';
+  expect(toleratedIn(cluster)).toEqual([expect.stringMatching(`${stays} .* maintenance mode, until`)]);
+  await sim.complete(maintenance.end());
+  hosts[2].node.crash();
+  hosts[2].broker = undefined;
+  await sim.runFor(12_000);
+  expect(toleratedIn(cluster)).toEqual([
+    expect.stringMatching(/broker 1 on b1 needs .* until three brokers are registered/),
+  ]);
+});
+
+describe.runIf(isInHistory(releases['0.8.0']))('0.8.0', () => {
+  test('is found to excuse a degraded disk', options, async () => {
+    const [earlier, current] = [await run('replay/degraded', '0.8.0'), await run('replay/degraded')];
+    expect(regressionsOf(earlier, [current])).toEqual(['median']);
+  });
+
+  test.each<[string, Version[]]>([
+    ['idle/sync-300', ['0.8.0', 'current']],
+    ['idle/starved', ['current', '0.8.0']],
+  ])('fails over in %s with the brokers %j', options, async (name, versions) => {
+    expect(await run(name, ...versions)).toMatchObject({ movesCount: 1, medianMs: expect.toSatisfy((ms) => ms < 10) });
+  });
+});
