@@ -25,8 +25,12 @@ export interface Case {
   readonly background?: Injection;
   /** The aim for the longest operation. The default is 3. */
   readonly secondsMax?: number;
+  /** An earlier fault, which has ended when the measured one begins. */
+  readonly prelude?: Injection;
   /** No role may move. */
   readonly isControl?: boolean;
+  /** A control in which the leaders may move on trial, and return. */
+  readonly hasTrial?: boolean;
   /** Limits all disks like the model of gp3, with these figures. */
   readonly disk?: { readonly mbPerSecond: number; readonly cachedMb: number };
   /** What the fault adds to the syncs of all hosts. */
@@ -37,6 +41,19 @@ const slowSyncs =
   (delayMs: number): Injection =>
   ({ site, host, fault }) =>
     fault.adopt(site.diskOf(host), (disk) => disk.reset()).setSyncs({ fails: false, delayMs });
+
+const slowSyncsOfNeighbour: Injection = async ({ site, host }) => {
+  const disk = site.diskOf((host % hostIds.length) + 1);
+  disk.setSyncs({ fails: false, delayMs: 300 });
+  await delay(3_000);
+  disk.reset();
+  await delay(2_000);
+};
+
+const degraded: Injection = (scene) => {
+  slowSyncs(100)(scene);
+  scene.site.diskOf(scene.host).delayReads(100);
+};
 
 const starved: Injection = ({ cluster, host, fault }) => fault.use(starve((signal) => cluster.signal(host, signal)));
 
@@ -145,6 +162,16 @@ const alsoUnderLoad = ['sync-300', 'hung-disk', 'starved', 'packet-loss', 'froze
 export const badHostCases: Readonly<Record<string, Case>> = {
   ...quietCases,
   ...Object.fromEntries(alsoUnderLoad.map((name) => [`${name}-busy`, underLoad(quietCases[name] as Case)])),
+  'sync-300-in-turn': {
+    title: 'Syncs of one host take 300 ms longer, two seconds after those of another',
+    prelude: slowSyncsOfNeighbour,
+    inject: slowSyncs(300),
+  },
+  'degraded-replay': {
+    title: 'Syncs and reads of one host take 100 ms longer, during a replay of 15 MB/s',
+    background: flooded({ kind: 'replay', partitions: 1, mbPerSecond: 15 }),
+    inject: degraded,
+  },
   'packet-loss-3-busy': underLoad({ title: 'One host loses 3 % of its packets', inject: lossy(0.03) }),
   'mtu-busy': underLoad({ title: 'One host drops large packets', inject: wrongMtu, secondsMax: 10 }),
   // With a quarter of a core, the delays of this load would only just reach the threshold of 25 ms.
@@ -169,6 +196,7 @@ export const fullLoadCases: Readonly<Record<string, Case>> = {
     background: flooded({ partitions: 6, perSecond: 10_000 }),
     inject: flooded({ kind: 'replay', partitions: 1 }),
     isControl: true,
+    hasTrial: true,
     // Two cores cannot saturate the 125 MB/s of gp3 beside the other loads.
     disk: { mbPerSecond: 50, cachedMb: 64 },
   },

@@ -99,18 +99,20 @@ async function countChanges(watcher: Agent, view: ClusterView): Promise<Changes>
   await watcher.request({ command: 'refresh' });
   const terms = await Promise.all(coordinators.map((coordinator) => watcher.request({ command: 'term', coordinator })));
   const earlier = new ClusterView();
-  let [leaders, controllers, shrinks] = [0, 0, 0];
+  const moved: string[] = [];
+  let [controllers, shrinks] = [0, 0];
   for (const change of view.changes) {
     if (change.kind === 'controller' && change.broker > 0 && change.broker !== earlier.controller) controllers++;
     if (change.kind === 'partition') {
       const { leader, isr } = earlier.partition(change.topic, change.partition) ?? change;
-      if (change.leader !== leader) leaders++;
+      if (change.leader !== leader) moved.push(`${change.topic}-${change.partition}`);
       if (isr.some((broker) => !change.isr.includes(broker))) shrinks++;
     }
     earlier.learn({ changes: [change] });
   }
   return {
-    'partition leaders': leaders,
+    'partition leaders': moved.length,
+    'leaders of one partition': Math.max(0, ...Array.from(Map.groupBy(moved, String).values(), ({ length }) => length)),
     controller: controllers,
     'Raft term': Math.max(...terms),
     'smaller ISRs': shrinks,

@@ -7,6 +7,7 @@ import type { Changes } from './clusters.ts';
 export interface Measurement {
   readonly operations: readonly Operation[];
   readonly healthyMs: number;
+  readonly healthyEndMs: number;
   readonly faultMs: number;
   /** The end of the fault. An operation that was still running counts until then. */
   readonly healedMs: number;
@@ -25,12 +26,12 @@ interface Latencies {
 /** Latency must be normal this long after the start of a fault. */
 export const settleMs = 5_000;
 
-function latenciesOf({ operations, healthyMs, faultMs, healedMs }: Measurement): Map<string, Latencies> {
+function latenciesOf({ operations, healthyMs, healthyEndMs, faultMs, healedMs }: Measurement): Map<string, Latencies> {
   const sorted = (some: readonly Operation[]): Float64Array =>
     Float64Array.from(some, ({ startMs, endMs = healedMs }) => endMs - startMs).sort();
   const summarize = (all: readonly Operation[]): Latencies => ({
     longest: quantile(sorted(all.filter(({ endMs = healedMs }) => endMs >= faultMs)), 1),
-    before: sorted(all.filter(({ startMs, endMs = healedMs }) => startMs >= healthyMs && endMs < faultMs)),
+    before: sorted(all.filter(({ startMs, endMs = healedMs }) => startMs >= healthyMs && endMs < healthyEndMs)),
     after: sorted(all.filter(({ startMs }) => startMs >= faultMs + settleMs)),
   });
   return new Map([...Map.groupBy(operations, ({ kind }) => kind)].map(([kind, all]) => [kind, summarize(all)]));
@@ -61,6 +62,11 @@ export function detailsOf(measurement: Measurement): string[] {
   });
 }
 
+function changesMaxOf({ hasTrial }: Case, name: string): number | undefined {
+  if (!hasTrial) return 0;
+  return name === 'leaders of one partition' ? 2 : undefined;
+}
+
 export function figuresOf(each: Case, measurement: Measurement): Figure[] {
   const { title, isControl, syncDelayMs, background, secondsMax = 3 } = each;
   const latencies = latenciesOf(measurement);
@@ -77,7 +83,9 @@ export function figuresOf(each: Case, measurement: Measurement): Figure[] {
       ...(syncDelayMs === undefined || background !== undefined
         ? []
         : [figure('p50 of writes, divided by the delay', p50 / syncDelayMs, '×', 1.7)]),
-      ...Object.entries(measurement.changes).map(([name, count]) => figure(name, count, 'changes', 0)),
+      ...Object.entries(measurement.changes).map(([name, count]) =>
+        figure(name, count, 'changes', changesMaxOf(each, name)),
+      ),
     ];
   }
   return [

@@ -16,6 +16,8 @@ export interface Flood {
   readonly partitions: number;
   /** Records of 1 KiB, which a consumer then reads. The default is as many as the cluster acknowledges. */
   readonly perSecond?: number;
+  /** Limits a replay. */
+  readonly mbPerSecond?: number;
 }
 
 type Start = { readonly command: 'start'; readonly bootstrapServers: string; readonly host: number } & Flood;
@@ -35,13 +37,14 @@ async function create(client: Client, topic: string, { host, partitions }: Start
 }
 
 /** Begins again after `roundCount` records, and returns the number of all records. */
-async function read(client: Client, partitions: TopicPartition[], roundCount = Infinity): Promise<number> {
+async function read(client: Client, partitions: TopicPartition[], roundCount = Infinity, pauseMs = 0): Promise<number> {
   await using consumer = client.consumer({ autoOffsetReset: 'earliest' });
   consumer.assign(partitions);
   let count = 0;
   while (!isStopped) {
     const records = await consumer.poll(500);
     count += records.length;
+    if (pauseMs > 0) await delay(pauseMs * records.length);
     if (Number(records.at(-1)?.offset) >= roundCount) consumer.seekToBeginning();
   }
   return count;
@@ -77,7 +80,8 @@ async function replay(client: Client, start: Start): Promise<string> {
   const [producer, value] = [client.producer(), randomBytes(1_000_000)];
   for (let i = 0; i < 160; i++) await producer.send({ topic: 'replay', value });
   const startMs = performance.now();
-  const counts = await Promise.all(Array.from({ length: 8 }, () => read(client, created, 80)));
+  const pauseMs = 8_000 / (start.mbPerSecond ?? Infinity);
+  const counts = await Promise.all(Array.from({ length: 8 }, () => read(client, created, 80, pauseMs)));
   const megabytes = counts.reduce((sum, count) => sum + count);
   return `${perSecondSince(startMs, megabytes)} MB a second replayed`;
 }

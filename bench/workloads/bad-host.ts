@@ -90,7 +90,7 @@ async function compare(cases: Readonly<Record<string, Case>>, duringMs: number, 
 async function measure(
   site: Site,
   cluster: HostedCluster,
-  { inject, background }: Case,
+  { inject, background, prelude }: Case,
   plan: Plan,
 ): Promise<Measurement> {
   const { bootstrapServers, directory } = cluster;
@@ -105,8 +105,10 @@ async function measure(
   const busySeconds = (): number => mainThreadSecondsOf([cluster.brokerPids.get(host) ?? Number.NaN]);
   const [before, healthyMs, earlierSeconds] = [await cluster.changes(), monotonicMs(), busySeconds()];
   await delay(plan.beforeMs);
+  const healthyEndMs = monotonicMs();
+  const busyShare = (1_000 * (busySeconds() - earlierSeconds)) / (healthyEndMs - healthyMs);
+  await prelude?.(scene);
   const faultMs = monotonicMs();
-  const busyShare = (1_000 * (busySeconds() - earlierSeconds)) / (faultMs - healthyMs);
   notes.push(`host ${host} at ${new Date().toISOString()}`);
   await Promise.all([inject(scene), delay(plan.duringMs)]);
   const operations = await application.request<Operation[]>({ command: 'stop', timeoutMs: overtimeMs });
@@ -115,6 +117,7 @@ async function measure(
   const counts = Object.entries(await cluster.changes()).map(([name, count]) => [name, count - (before[name] ?? 0)]);
   const measurement = {
     healthyMs,
+    healthyEndMs,
     faultMs,
     healedMs,
     busyShare,

@@ -2,10 +2,11 @@
  * Preloaded into a node's process. It delays or fails syncs, skews the wall clock, and traces which data was
  * synced, so that a power loss can be simulated on the files after a kill.
  *
- * NARU_CHAOS_CONTROL  a file of five 32-bit numbers: 1 = every sync fails with EIO; additional milliseconds of a sync,
+ * NARU_CHAOS_CONTROL  a file of six 32-bit numbers: 1 = every sync fails with EIO; additional milliseconds of a sync,
  *                     or -1 while syncs hang;
  *                     milliseconds that the wall clock is ahead. The monotonic clock is not changed; the inode of
- *                     a file whose byte at position 500,000 cannot be read; 1 = such a read hangs instead of failing
+ *                     a file whose byte at position 500,000 cannot be read; 1 = such a read hangs instead of failing;
+ *                     additional milliseconds of a read at a position
  * NARU_CHAOS_DATA     the directory whose files are traced
  * NARU_CHAOS_TRACE    a directory for the file `events` (see power-loss.ts) and for a hard link to every traced file
  */
@@ -37,6 +38,7 @@ struct control {
   volatile int32_t clock_ahead_ms;
   volatile int32_t unreadable_inode;
   volatile int32_t read_hangs;
+  volatile int32_t read_delay_ms;
 };
 
 static struct control *control;
@@ -210,6 +212,7 @@ ssize_t pwrite(int fd, const void *bytes, size_t length, off_t at) {
 ssize_t pread(int fd, void *bytes, size_t length, off_t at) {
   const off_t sector = 500000;
   struct stat file;
+  if (control != NULL && control->read_delay_ms > 0) usleep(1000 * control->read_delay_ms);
   if (control == NULL || control->unreadable_inode == 0 || at > sector || at + (off_t)length <= sector ||
       fstat(fd, &file) != 0 || (int32_t)file.st_ino != control->unreadable_inode)
     return syscall(SYS_pread64, fd, bytes, length, at);

@@ -73,6 +73,10 @@ export class ShimControl {
     this.#write(0, fails ? 1 : 0, Number.isFinite(delayMs) ? delayMs : -1);
   }
 
+  delayReads(delayMs: number): void {
+    this.#write(5, delayMs);
+  }
+
   /** A negative value sets the clock back. */
   setClock(aheadMs: number): void {
     this.#write(2, aheadMs);
@@ -87,7 +91,7 @@ export class ShimControl {
 
   /** Resets syncs, reads and clock to normal. */
   reset(): void {
-    this.#write(0, 0, 0, 0, 0, 0);
+    this.#write(0, 0, 0, 0, 0, 0, 0);
   }
 
   #write(first: number, ...numbers: readonly number[]): void {
