@@ -32,8 +32,8 @@ export function dashboardFiles(): string[] {
 
 /**
  * Makes comparisons return 0 or 1. Otherwise, `errors > 0` would return an empty result both for a healthy cluster and
- * for a missing metric.
+ * for a missing metric. Both sides of an `unless` then have data, so it becomes an `and`.
  */
 export function withBoolComparisons(expression: string): string {
-  return expression.replaceAll(/ (==|!=|<=|>=|<|>) (?=\d)/g, ' $1 bool ');
+  return expression.replaceAll(/ (==|!=|<=|>=|<|>) (?=\d)/g, ' $1 bool ').replaceAll(' unless ', ' and ');
 }
