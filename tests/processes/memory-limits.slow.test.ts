@@ -90,3 +90,32 @@ test.for([256, 512])('coordinators in %i MiB refuse ACLs, and keep working', { t
   await expect.poll(() => doctor(cluster), patience).not.toMatch(/settings fills/);
   for (let step = 0; step < 20; step++) await retry(() => load.addAcls(step));
 });
+
+test('a broker and a coordinator follow limits that shrink and grow while they run', { timeout }, async () => {
+  // From 2 GiB, a broker starts with a setting of the allocator that suits no small container, and cannot change it.
+  await using cluster = await LimitedCluster.prepare({ brokerMiB: 2_000, coordinatorsMiB: [2_048] });
+  const [broker, coordinator] = [cluster.broker, cluster.coordinators[0] as LimitedNode];
+  const resize = async (node: LimitedNode, limitMiB: number): Promise<void> => {
+    node.group.limit(limitMiB);
+    const log = (): string => readFileSync(join(node.directory, 'data/node.log'), 'utf8');
+    await expect.poll(log).toContain(`"limitBytes":${limitMiB * 1_048_576}`);
+  };
+  await cluster.start();
+  const load = await MemoryLoad.open(cluster.bootstrap);
+  await resize(broker, 640);
+  const groupsCount = await load.fillHeap();
+  const diagnosis = () => Promise.all([doctor(cluster), load.addGroup().catch(() => {})]).then(([text]) => text);
+  await expect.poll(diagnosis, patience).toMatch(/lack of memory.* of the 640 MiB of its container/);
+  await load.fillBuffers(16);
+  cluster.endStep(`${groupsCount} groups and full buffers in 640 MiB`);
+  await resize(broker, 2_048);
+  for (let i = 0; i < groupsCount / 2; i++) await retry(() => load.addGroup());
+  await load.fillBuffers(90);
+  cluster.endStep('more groups and larger requests in 2,048 MiB');
+  await resize(coordinator, 256);
+  const aclsCount = await load.fillAcls();
+  await expect.poll(() => doctor(cluster), patience).toMatch(/ACLs.* of the 256 MiB of its container/);
+  cluster.endStep(`${aclsCount} ACLs in 256 MiB`);
+  await resize(coordinator, 1_024);
+  for (let step = 0; step < 20; step++) await retry(() => load.addAcls(step, 241));
+});

@@ -9,7 +9,7 @@ export interface StalledPeer {
 
 /** All memory of a process, as the kernel counts it. */
 export interface ResidentMemory {
-  /** The limit of the container or host, at which the kernel ends the process. */
+  /** The limit of the container or host, at which the kernel ends the process. It can change at any time. */
   readonly limitBytes: number;
   /** The measured memory without garbage. It falls when state is deleted, even if the allocator keeps the pages. */
   readonly neededBytes: number;
@@ -42,7 +42,14 @@ const bufferShares = {
   raftLog: 1 / 8,
 } as const;
 
-/** Returns `defaultBytes`, or less if the process has no room for that. */
+/** The size of a buffer. A function lets it follow the limit of the process. */
+export type ByteLimit = number | (() => number);
+
+export function currentBytes(limit: ByteLimit): number {
+  return typeof limit === 'number' ? limit : limit();
+}
+
+/** Returns `defaultBytes`, or less if the process has no room for that at present. */
 export function bufferBytes(
   heap: { readonly limitBytes: number; readonly resident?: Pick<ResidentMemory, 'limitBytes'> } | undefined,
   buffer: keyof typeof bufferShares,

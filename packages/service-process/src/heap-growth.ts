@@ -1,15 +1,27 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { bufferBytes, type Heap, limitFreeBytes, type Timer, type Timers } from '@naru/runtime';
+import { limitThreadMemory } from '@naru/runtime/node';
+import type { ProcessHeap } from './process-heap.ts';
 
 const intervalMs = 5_000;
 const smallHeapBytesMax = 80 * 1_048_576;
 const freeBufferBytesMax = 96 * 1_048_576;
 
+/** Fits the pools of buffers and threads to the limit of the memory, now and after each change. */
+export function fitPools(heap: ProcessHeap): void {
+  const fit = (): void => {
+    sizeBufferPool(heap);
+    limitThreadMemory(bufferBytes(heap, 'threads', Number.POSITIVE_INFINITY));
+  };
+  fit();
+  heap.resident.onLimitChanged(fit);
+}
+
 /**
  * Lets the pool of buffers follow the memory of the node. The bytes in flight on a busy broker vary by tens of MiB. A
  * smaller pool drops and allocates them every second, and V8 responds to those allocations with full collections.
  */
-export function sizeBufferPool(heap: Heap | undefined): void {
+function sizeBufferPool(heap: Heap): void {
   limitFreeBytes(Math.min(bufferBytes(heap, 'pool', freeBufferBytesMax), getHeapStatistics().heap_size_limit / 8));
 }
 

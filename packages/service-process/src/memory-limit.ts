@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 
+const socketsCounter = /^sock (\d+)/m;
+
 /** Returns an empty text if the system has no such file. */
 export function readSystemFile(path: string): string {
   try {
@@ -10,28 +12,70 @@ export function readSystemFile(path: string): string {
   }
 }
 
-/**
- * The memory at which the kernel ends this process: the lowest hard limit of its control group, the groups above it and
- * the host. `process.constrainedMemory` ignores the groups above, and may return a soft limit.
- */
-export function memoryLimit(read = readSystemFile, hostBytes = totalmem()): number {
-  const { paths, isVersion1 } = controlGroups('memory', read);
-  const limits = paths.map((path) => {
-    if (!isVersion1) return read(`${path}/memory.max`);
-    return /^hierarchical_memory_limit (\d+)/m.exec(read(`${path}/memory.stat`))?.[1];
-  });
-  return Math.min(hostBytes, ...limits.map(Number).filter((bytes) => bytes > 0));
+/** Like `readSystemFile`, but throws if the process lacks the resources to read the file now. */
+function readIfPresent(path: string): string {
+  try {
+    return readFileSync(path, 'latin1');
+  } catch (error) {
+    if (['EMFILE', 'ENFILE', 'ENOMEM'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    return '';
+  }
 }
 
-/** Returns a meter for the socket buffers that count against a container's limit, which they do only in version 2. */
-export function socketMeter(read = readSystemFile, hostBytes = totalmem()): () => number {
-  const counter = /^sock (\d+)/m;
-  const files = controlGroups('memory', read).paths.map((group) => `${group}/memory.stat`);
-  // A group without the memory controller is charged to the nearest one above it.
-  const path = files.findLast((each) => counter.test(read(each)));
-  // A group without a limit may be a whole login session.
-  if (path === undefined || memoryLimit(read, hostBytes) === hostBytes) return () => 0;
-  return () => Number(counter.exec(read(path))?.[1] ?? 0);
+/** The memory limit of this process. An operator or an autoscaler can change it while the process runs. */
+export class MemoryLimit {
+  /**
+   * The memory at which the kernel ends this process: the lowest hard limit of its control group, the groups above it
+   * and the host. `process.constrainedMemory` ignores the groups above, and may return a soft limit.
+   */
+  bytes: number;
+  readonly #read: typeof readSystemFile;
+  readonly #hostBytes: () => number;
+  #socketsFile: string | undefined;
+
+  constructor(read = readIfPresent, hostBytes = totalmem) {
+    this.#read = read;
+    this.#hostBytes = hostBytes;
+    this.bytes = hostBytes();
+    this.update();
+  }
+
+  /** The socket buffers that count against a container's limit, which they do only in version 2. */
+  get socketBytes(): number {
+    try {
+      return this.#socketsFile === undefined ? 0 : Number(socketsCounter.exec(this.#read(this.#socketsFile))?.[1] ?? 0);
+    } catch {
+      return 0;
+    }
+  }
+
+  /** Reads the limit again, and returns it. */
+  update(): number {
+    try {
+      const { paths, isVersion1 } = controlGroups('memory', this.#read);
+      const hostBytes = this.#hostBytes();
+      const limits = isVersion1
+        ? [this.#nearest(paths, /^hierarchical_memory_limit (\d+)/m)?.value]
+        : paths.map((path) => this.#read(`${path}/memory.max`));
+      const bytes = Math.min(hostBytes, ...limits.map(Number).filter((each) => each > 0));
+      // A group without a limit may be a whole login session.
+      this.#socketsFile = isVersion1 || bytes === hostBytes ? undefined : this.#nearest(paths, socketsCounter)?.file;
+      this.bytes = bytes;
+    } catch {
+      // A lack of file descriptors must not look like the removal of the limit.
+    }
+    return this.bytes;
+  }
+
+  /** A group without the memory controller is charged to the nearest one above it. Larger groups are slow to read. */
+  #nearest(paths: readonly string[], counter: RegExp): { file: string; value: string } | undefined {
+    for (const path of [...paths].reverse()) {
+      const file = `${path}/memory.stat`;
+      const value = counter.exec(this.#read(file))?.[1];
+      if (value !== undefined) return { file, value };
+    }
+    return undefined;
+  }
 }
 
 /** The directories of this process's control group and of the groups above it, beginning with the root. */

@@ -2,7 +2,7 @@ import process from 'node:process';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { type Clock, type Heap, heapShares } from '@naru/runtime';
 import { collectGarbage, stalledPeers } from '@naru/runtime/node';
-import { memoryLimit, readSystemFile, socketMeter } from './memory-limit.ts';
+import { MemoryLimit, readSystemFile } from './memory-limit.ts';
 import { type MemoryUse, ProcessResident } from './process-resident.ts';
 
 const mebibyte = 1_048_576;
@@ -25,9 +25,14 @@ export class ProcessHeap implements Heap {
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    const socketBytes = socketMeter();
-    const source = { measure: () => measure(socketBytes()), collect: () => this.#collect(), stalledPeers };
-    this.resident = new ProcessResident(memoryLimit(), source, clock);
+    const limit = new MemoryLimit();
+    const source = {
+      readLimit: () => limit.update(),
+      measure: () => measure(limit.socketBytes),
+      collect: () => this.#collect(),
+      stalledPeers,
+    };
+    this.resident = new ProcessResident(source, clock);
   }
 
   onCollected(callback: () => void): void {

@@ -29,7 +29,10 @@ type Repeat = (intervalMs: number | (() => number), action: () => void) => void;
  * Registers the metrics of this process under the names that Prometheus client libraries use, and periodically updates
  * the rates and percentiles of all metrics.
  */
-export function measureProcess(metrics: Metrics, runtime: Runtime): ProcessLoad & { stop(): void } {
+export function measureProcess(
+  metrics: Metrics,
+  runtime: Runtime,
+): ProcessLoad & { readonly heap: ProcessHeap; stop(): void } {
   const timers = new Set<{ cancel(): void }>();
   const repeat: Repeat = (intervalMs, action) => {
     const timer = runtime.timers.after(typeof intervalMs === 'number' ? intervalMs : intervalMs(), () => {

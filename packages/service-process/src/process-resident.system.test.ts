@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { memoryLimit, socketMeter } from './memory-limit.ts';
+import { MemoryLimit } from './memory-limit.ts';
 import { ProcessResident } from './process-resident.ts';
 
 const mebibyte = 1_048_576;
 
 /** A process whose allocator never returns memory. Sizes are in MiB. */
 function start(limit: number) {
-  const state = { heap: 30, buffers: 0, sockets: 0, garbage: 0, peak: 0, collections: 0, nowMs: 0, pauseMs: 0 };
+  const state = { limit, heap: 30, buffers: 0, sockets: 0, garbage: 0, peak: 0, collections: 0, nowMs: 0, pauseMs: 0 };
   const measure = () => {
     state.peak = Math.max(state.peak, 50 + state.heap + state.buffers + state.garbage);
     const bufferBytes = (state.buffers + state.garbage) * mebibyte;
@@ -16,8 +16,9 @@ function start(limit: number) {
   const collect = (): void => {
     Object.assign(state, { garbage: 0, collections: state.collections + 1, nowMs: state.nowMs + state.pauseMs });
   };
-  const source = { measure, collect, stalledPeers: async () => [{ localPort: 1, host: 'stalled', port: 2 }] };
-  const resident = new ProcessResident(limit * mebibyte, source, { monotonicMs: () => state.nowMs });
+  const stalledPeers = async () => [{ localPort: 1, host: 'stalled', port: 2 }];
+  const source = { readLimit: () => state.limit * mebibyte, measure, collect, stalledPeers };
+  const resident = new ProcessResident(source, { monotonicMs: () => state.nowMs });
   return { state, resident };
 }
 
@@ -29,6 +30,22 @@ test.each([256, 1_024, 16_384])('garbage stays within %i MiB, and is left to V8 
   }
   expect(state.peak).toBeLessThan(0.85 * limit);
   expect(state.collections > 0).toBe(limit < 2_000);
+});
+
+test('garbage and requests follow a limit that shrinks and grows', () => {
+  const { state, resident } = start(16_384);
+  const changes: number[] = [];
+  resident.onLimitChanged(() => changes.push(resident.limitBytes / mebibyte));
+  const fitsIn = (limit: number): boolean => {
+    Object.assign(state, { limit, nowMs: state.nowMs + 2_000 });
+    resident.check();
+    return resident.makeRoom(200 * mebibyte, false);
+  };
+  expect(fitsIn(256)).toBe(false);
+  for (let i = 0; i < 2_000; i++, state.garbage++) resident.count(mebibyte);
+  expect(state.peak).toBeLessThan(0.85 * 256);
+  expect([fitsIn(1_024), fitsIn(1_024)]).toEqual([true, true]);
+  expect(changes).toEqual([256, 1_024]);
 });
 
 test('a lack of room ends with its cause, although the memory stays resident', () => {
@@ -97,7 +114,7 @@ test.each<[string, string, Record<string, string>, number]>([
   ['a limit above the host', '0::/\n', { 'memory.max': '9000\n' }, 8_000],
   ['version 1', '4:memory:/docker/a\n0::/\n', { 'memory/memory.stat': 'hierarchical_memory_limit 3000\n' }, 3_000],
 ])('the limit with %s', (_, groups, files, expected) => {
-  expect(memoryLimit(reader(groups, files), 8_000)).toBe(expected);
+  expect(new MemoryLimit(reader(groups, files), () => 8_000).bytes).toBe(expected);
 });
 
 const stat = (bytes: number): string => `anon 1\nsock ${bytes}\nsock_throttled 2\n`;
@@ -110,7 +127,25 @@ test.each<[string, string, Record<string, string>, number]>([
   ['no limit', '0::/a\n', { 'a/memory.max': 'max\n', 'a/memory.stat': stat(70) }, 0],
   ['version 1', '4:memory:/\n0::/\n', { 'memory/memory.stat': 'hierarchical_memory_limit 3000\n' }, 0],
 ])('the socket buffers with %s', (_, groups, files, expected) => {
-  expect(socketMeter(reader(groups, files), 8_000)()).toBe(expected);
+  expect(new MemoryLimit(reader(groups, files), () => 8_000).socketBytes).toBe(expected);
+});
+
+test('a limit can be added and removed, and remains while its files cannot be opened', () => {
+  const files = { 'memory.max': 'max\n', 'memory.stat': stat(70) };
+  let read = reader('0::/\n', files);
+  const limit = new MemoryLimit(
+    (path) => read(path),
+    () => 8_000,
+  );
+  const after = (text: string): number[] => {
+    files['memory.max'] = text;
+    return [limit.update(), limit.socketBytes];
+  };
+  expect(['1000\n', 'max\n', '2000\n'].flatMap(after)).toEqual([1_000, 70, 8_000, 0, 2_000, 70]);
+  read = () => {
+    throw new Error('EMFILE');
+  };
+  expect(limit.update()).toBe(2_000);
 });
 
 function reader(groups: string, files: Record<string, string>): (path: string) => string {

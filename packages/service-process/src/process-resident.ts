@@ -9,6 +9,8 @@ const overhead = { bytes: 64 * mebibyte, heapFactor: 1.25 };
 const growthBytesPerMs = mebibyte;
 /** Socket buffers below this share of the limit do not justify closing a connection. */
 const minorSocketShare = 0.01;
+/** The checks read the limit at most this often. Even an idle process checks after twice this time. */
+const limitIntervalMs = 1_000;
 
 export interface MemoryUse {
   /** Resident memory without the pages of files, which the kernel can drop. */
@@ -21,6 +23,7 @@ export interface MemoryUse {
 }
 
 export interface MemorySource {
+  readLimit(): number;
   measure(): MemoryUse;
   collect(): void;
   stalledPeers(stalledMs: number): Promise<readonly StalledPeer[]>;
@@ -28,7 +31,9 @@ export interface MemorySource {
 
 /** Keeps the garbage of a process within the memory that is left, of which V8 knows nothing. */
 export class ProcessResident implements ResidentMemory {
-  readonly limitBytes: number;
+  limitBytes: number;
+  readonly #limitCallbacks: (() => void)[] = [];
+  #limitReadMs: number;
   readonly #source: MemorySource;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   #use: MemoryUse;
@@ -38,8 +43,9 @@ export class ProcessResident implements ResidentMemory {
   /** What may arrive before the next check. */
   #creditBytes = 0;
 
-  constructor(limitBytes: number, source: MemorySource, clock: Pick<Clock, 'monotonicMs'>) {
-    this.limitBytes = limitBytes;
+  constructor(source: MemorySource, clock: Pick<Clock, 'monotonicMs'>) {
+    this.limitBytes = source.readLimit();
+    this.#limitReadMs = clock.monotonicMs();
     this.#source = source;
     this.#clock = clock;
     this.#use = source.measure();
@@ -86,7 +92,7 @@ export class ProcessResident implements ResidentMemory {
   }
 
   get checkIntervalMs(): number {
-    return Math.max(50, Math.min(this.#roomBytes / growthBytesPerMs, 5_000));
+    return Math.max(50, Math.min(this.#roomBytes / growthBytesPerMs, 2 * limitIntervalMs));
   }
 
   count(bytes: number): void {
@@ -111,7 +117,21 @@ export class ProcessResident implements ResidentMemory {
     this.#live = this.#use;
   }
 
+  onLimitChanged(callback: () => void): void {
+    this.#limitCallbacks.push(callback);
+  }
+
+  #followLimit(): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#limitReadMs < limitIntervalMs) return;
+    this.#limitReadMs = nowMs;
+    const formerBytes = this.limitBytes;
+    this.limitBytes = this.#source.readLimit();
+    if (this.limitBytes !== formerBytes) for (const callback of this.#limitCallbacks) callback();
+  }
+
   check(): void {
+    this.#followLimit();
     const use = this.#source.measure();
     const lowest = (key: keyof MemoryUse): number => Math.min(use[key], this.#live[key]);
     const live = {

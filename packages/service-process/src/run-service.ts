@@ -14,19 +14,11 @@ import {
   withLines,
 } from '@naru/config';
 import { createLogger, type Logger, type LogLevel, type LogThreshold, Metrics, type Notice } from '@naru/observability';
-import {
-  type Address,
-  bufferBytes,
-  formatAddress,
-  NetworkError,
-  type Runtime,
-  type Timer,
-  within,
-} from '@naru/runtime';
-import { createNodeRuntime, ignoreNodeDirectory, limitThreadMemory, sharedPortWarning } from '@naru/runtime/node';
+import { type Address, formatAddress, NetworkError, type Runtime, type Timer, within } from '@naru/runtime';
+import { createNodeRuntime, ignoreNodeDirectory, sharedPortWarning } from '@naru/runtime/node';
 import { parseArguments, type ServiceArguments } from './arguments.ts';
 import { watchForFreeze } from './freeze-watch.ts';
-import { limitHeapGrowth, sizeBufferPool } from './heap-growth.ts';
+import { fitPools, limitHeapGrowth } from './heap-growth.ts';
 import { LogOutput } from './log-output.ts';
 import { budgetOpenFiles } from './open-files.ts';
 import { PidFile } from './pid-file.ts';
@@ -126,8 +118,7 @@ export async function runService<Config>(
     const heapGrowth = limitHeapGrowth(runtime.timers);
     const metrics = new Metrics();
     const load = measureProcess(metrics, runtime);
-    sizeBufferPool(load.heap);
-    limitThreadMemory(bufferBytes(load.heap, 'threads', Number.POSITIVE_INFINITY));
+    fitPools(load.heap);
     try {
       return await runProcess(service, runtime, config, { remarks, isSupervised, streams, metrics, load });
     } finally {
@@ -149,7 +140,7 @@ interface Reporting {
 interface RunOptions extends Reporting {
   readonly remarks: readonly string[];
   readonly metrics: Metrics;
-  readonly load: ProcessLoad;
+  readonly load: ReturnType<typeof measureProcess>;
 }
 
 /** Opens the log, sets the file descriptor budget and runs the node. */
@@ -192,6 +183,8 @@ async function runProcess<Config>(
     streams.error(`${service.name}: ${remark}`);
     logger.warn({}, remark);
   }
+  const { resident } = load.heap;
+  resident.onLimitChanged(() => logger.info({ limitBytes: resident.limitBytes }, 'the memory limit has changed'));
   const { runtime, stop } = budgetOpenFiles(machine, openFilesMax, { logger, metrics });
   const onNotice = noticeReporter(name, options);
   const edges = { logger, logThreshold: logger.threshold, metrics, load, onNotice };

@@ -10,7 +10,7 @@ import {
 } from '@naru/observability';
 import { version } from '@naru/observability/version';
 import { createRpcWith, identityService, type RpcServer, type coordinator as wire, withReflection } from '@naru/rpc';
-import { type Address, bufferBytes, formatAddress, hostIdOf, type Runtime } from '@naru/runtime';
+import { type Address, bufferBytes, currentBytes, formatAddress, hostIdOf, type Runtime } from '@naru/runtime';
 import type { ProcessLoad } from '@naru/service-process';
 import { CoordinatorHealth } from './coordinator-conditions.ts';
 import { type CoordinatorConfig, initialMembers, recoveryWaitMsDefault } from './coordinator-config.ts';
@@ -229,7 +229,8 @@ function openQuorum(
   late: LateParts,
 ): Promise<Quorum> {
   // The entries since the last snapshot stay in memory.
-  const thresholdBytes = bufferBytes(load?.heap, 'raftLog', defaultSnapshotPolicy.thresholdBytes);
+  const thresholdBytes = (): number =>
+    bufferBytes(load?.heap, 'raftLog', currentBytes(defaultSnapshotPolicy.thresholdBytes));
   return Quorum.open(
     runtime,
     {
@@ -245,7 +246,7 @@ function openQuorum(
       snapshots: {
         thresholdEntries: config['snapshot.threshold.entries'],
         thresholdBytes,
-        tailBytes: thresholdBytes / 4,
+        tailBytes: () => thresholdBytes() / 4,
       },
       rpc: createRpcWith(config['coordinator.transport'], security.runtime),
       listening: security.listening,

@@ -20,11 +20,11 @@ const startBackoffMs = 60_000;
  * one, for example because it has no free file descriptor, the tasks run on the event loop: that is slow, but correct.
  */
 class ThreadPool {
-  readonly #options: PoolOptions;
+  readonly #options: () => PoolOptions;
   #threads: TaskThread[] = [];
   #startsFromMs = 0;
 
-  constructor(options: PoolOptions) {
+  constructor(options: () => PoolOptions) {
     this.#options = options;
   }
 
@@ -34,7 +34,7 @@ class ThreadPool {
       if (thread !== undefined) return await thread.send(call);
     } catch (error) {
       if (error instanceof WorkerError || (error as Error).name === 'DataCloneError') throw error;
-      if (this.#mayStart) this.#options.onStartFailure(error as Error);
+      if (this.#mayStart) this.#options().onStartFailure(error as Error);
       this.#startsFromMs = monotonicMs() + startBackoffMs;
     }
     await new Promise((resolve) => setImmediate(resolve));
@@ -48,10 +48,12 @@ class ThreadPool {
   /** Prefers the oldest of the least loaded threads, so that the others become idle and exit. */
   #threadFor(task: Task<unknown, unknown>): TaskThread | undefined {
     this.#threads = this.#threads.filter((thread) => !thread.hasEnded);
+    const options = this.#options();
     let best: TaskThread | undefined;
-    for (const thread of this.#threads) if (best === undefined || thread.load < best.load) best = thread;
-    if (best?.load === 0 || this.#threads.length >= this.#options.threadsMax || !this.#mayStart) return best;
-    const started = new TaskThread(task.program(), this.#options);
+    for (const thread of this.#threads.slice(0, options.threadsMax))
+      if (best === undefined || thread.load < best.load) best = thread;
+    if (best?.load === 0 || this.#threads.length >= options.threadsMax || !this.#mayStart) return best;
+    const started = new TaskThread(task.program(), options);
     this.#threads.push(started);
     return started;
   }
@@ -66,7 +68,7 @@ const threadBytes = 48 * 1_048_576;
 const ampleThreads = 4;
 let affordableThreads = ampleThreads;
 
-/** Fits the pools that are created from now on into this memory. */
+/** Fits the pools into this memory. Surplus threads receive no more tasks, and exit. */
 export function limitThreadMemory(bytes: number): void {
   affordableThreads = Math.min(ampleThreads, Math.floor(bytes / threadBytes));
 }
@@ -74,17 +76,18 @@ export function limitThreadMemory(bytes: number): void {
 /** Creates workers whose threads start on first use and exit when they are idle. */
 export function createNodeWorkers(options: Partial<PoolOptions> = {}): Workers {
   const pools: Record<Lane, Map<() => URL, ThreadPool>> = { request: new Map(), background: new Map() };
+  const coresCount = availableParallelism();
   const createPool = (lane: Lane): ThreadPool =>
-    new ThreadPool({
+    new ThreadPool(() => ({
       // One core is left to the event loop.
-      threadsMax: Math.max(1, Math.min(affordableThreads, availableParallelism() - 1)),
+      threadsMax: Math.max(1, Math.min(affordableThreads, coresCount - 1)),
       ...(affordableThreads < ampleThreads && { garbageBytesMax: threadBytes / 4 }),
       idleMs: idleMsOf[lane],
       heapMiB: 1_024,
       onStartFailure: ({ message }) =>
         process.emitWarning(`Naru could not start a worker thread, and uses the event loop instead: ${message}`),
       ...options,
-    });
+    }));
   return new Lanes((task, call) => {
     const pool = pools[task.lane].get(task.program) ?? createPool(task.lane);
     pools[task.lane].set(task.program, pool);

@@ -129,7 +129,8 @@ function withoutSecrets(overrides: ConfigOverrides): Readonly<Record<string, str
 export class DynamicConfig {
   readonly #config: BrokerConfig;
   readonly #logger: Logger;
-  #values: Pick<BrokerConfig, DynamicName>;
+  /** Only the overridden values, because the default of a buffer changes with the limit of the memory. */
+  #values: Partial<BrokerConfig> = {};
   #topicDefaults: LogConfig;
   #connectionsPerAddress: ReadonlyMap<string, number>;
   #listenerLimits: ListenerLimits;
@@ -141,7 +142,6 @@ export class DynamicConfig {
   constructor(config: BrokerConfig, logger: Logger) {
     this.#config = config;
     this.#logger = logger;
-    this.#values = config;
     this.#topicDefaults = config.topicDefaults;
     this.#connectionsPerAddress = config.connectionsPerAddress;
     this.#listenerLimits = config.listenerLimits;
@@ -169,7 +169,7 @@ export class DynamicConfig {
   }
 
   get<Name extends DynamicName>(name: Name): Pick<BrokerConfig, DynamicName>[Name] {
-    return this.#values[name];
+    return (name in this.#values ? (this.#values as BrokerConfig) : this.#config)[name];
   }
 
   /** The per-broker and cluster-wide overrides, as stored in the coordinators' tree. */
@@ -181,7 +181,7 @@ export class DynamicConfig {
   apply(brokerConfigs: ReadonlyMap<string, ConfigOverrides>): void {
     this.#own = brokerConfigs.get(String(this.#config['broker.id'])) ?? noConfig;
     this.#ofAll = brokerConfigs.get(defaultBrokerConfig) ?? noConfig;
-    const values: Record<string, unknown> = { ...this.#config };
+    const values: Record<string, unknown> = {};
     for (const [name, value] of [...this.#ofAll, ...this.#own]) {
       try {
         if (changeable.has(name)) values[name] = dynamicConfigDefinition.parseValue(name, value);
@@ -192,9 +192,9 @@ export class DynamicConfig {
         );
       }
     }
-    this.#values = values as unknown as BrokerConfig;
-    this.#topicDefaults = topicDefaultsOf(values as unknown as BrokerConfig);
-    this.#connectionsPerAddress = connectionsPerAddress(this.#values['max.connections.per.ip.overrides']);
+    this.#values = values;
+    this.#topicDefaults = topicDefaultsOf({ ...this.#config, ...values });
+    this.#connectionsPerAddress = connectionsPerAddress(this.get('max.connections.per.ip.overrides'));
     this.#listenerLimits = new Map([
       ...this.#config.listenerLimits,
       ...listenerLimitsIn([...this.#ofAll, ...this.#own]),
@@ -207,7 +207,7 @@ export class DynamicConfig {
   }
 
   #warnUnknownCordons(): void {
-    const paths = unknownCordons(this.#values['cordoned.log.dirs'], this.#config.dataDirectories);
+    const paths = unknownCordons(this.get('cordoned.log.dirs'), this.#config.dataDirectories);
     if (paths.length > 0) this.#logger.warn({ paths }, "these entries of 'cordoned.log.dirs' are not in 'log.dirs'");
   }
 

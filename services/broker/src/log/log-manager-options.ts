@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import type { Runtime } from '@naru/runtime';
+import type { ByteLimit, Runtime } from '@naru/runtime';
 import type { CleanerSettings, CompactionPermit } from './compaction/cleaner.ts';
 import type { DirectoryGuard } from './directories/directory-guard.ts';
 import type { LogConfig } from './log-config.ts';
@@ -26,9 +26,9 @@ export interface LogManagerOptions {
   /** The configuration of logs that are opened before the configuration of their topic is known. */
   readonly defaultConfig: LogConfig;
   /** The memory in which all logs together cache their newest batches, in bytes. */
-  readonly tailBytesMax: number;
+  readonly tailBytesMax: ByteLimit;
   /** The memory for the deferred appends of all logs. The default is `tailBytesMax`. */
-  readonly deferredBytesMax?: number;
+  readonly deferredBytesMax?: ByteLimit;
   /** `log.journal.bytes`. */
   readonly journalBytes: number;
   /**

@@ -1,5 +1,14 @@
 import { batchLayout, readInt32, readInt64 } from '@naru/record';
-import { Fifo, joinBytes, releaseBytes, retainAll, retainBytes, takeBytes } from '@naru/runtime';
+import {
+  type ByteLimit,
+  currentBytes,
+  Fifo,
+  joinBytes,
+  releaseBytes,
+  retainAll,
+  retainBytes,
+  takeBytes,
+} from '@naru/runtime';
 import type { LogMemory } from './log-memory.ts';
 import type { FetchedBatches } from './log-types.ts';
 
@@ -41,14 +50,14 @@ interface TailEntry {
  * first, so a busy partition keeps many batches and an idle partition releases its memory.
  */
 export class TailBudget {
-  readonly #bytesMax: number;
+  readonly #bytesMax: ByteLimit;
   readonly #memory: Pick<LogMemory, 'cachedBatchesMax'> | undefined;
   #usedBytes = 0;
   readonly #queue = new Fifo<TailEntry>();
   #slab: Uint8Array = noBytes;
   #slabUsed = 0;
 
-  constructor(bytesMax: number, memory?: Pick<LogMemory, 'cachedBatchesMax'>) {
+  constructor(bytesMax: ByteLimit, memory?: Pick<LogMemory, 'cachedBatchesMax'>) {
     this.#memory = memory;
     this.#bytesMax = bytesMax;
   }
@@ -75,7 +84,7 @@ export class TailBudget {
     const countMax = this.#memory?.cachedBatchesMax ?? Number.POSITIVE_INFINITY;
     for (let oldest = this.#queue.first; oldest !== undefined; oldest = this.#queue.first) {
       if (!oldest.isDropped) {
-        if (this.#usedBytes <= this.#bytesMax && this.#queue.length <= countMax) return;
+        if (this.#usedBytes <= currentBytes(this.#bytesMax) && this.#queue.length <= countMax) return;
         oldest.tail.dropOldest(oldest);
       }
       this.#queue.shift();

@@ -57,6 +57,8 @@ export class MemoryBudget {
    * neither small ones nor the load of existing state.
    */
   #unbackedBytes = 0;
+  /** The share of its container that the budget may take: half, or what it had at the start. */
+  readonly #containerShare: number;
 
   /** Without a heap, as in a process that the broker shares with an application, only the estimates count. */
   constructor(limitBytes: number, clock: Pick<Clock, 'monotonicMs'>, heap?: Heap) {
@@ -65,6 +67,7 @@ export class MemoryBudget {
     this.#heap = heap;
     for (const kind of kinds) this.count(kind, () => this.heldBytes[kind]);
     this.resident = Number.isFinite(limitBytes) ? heap?.resident : undefined;
+    this.#containerShare = this.resident ? Math.max(0.5, limitBytes / this.resident.limitBytes) : 1;
     heap?.onCollected(() => this.reconcile());
   }
 
@@ -132,6 +135,12 @@ export class MemoryBudget {
     return Math.max(0, this.neighbours.failoverBytes - failoverShare * this.limitBytes);
   }
 
+  /** In a container that has shrunk, a restart lowers the heap, which must still hold the state. */
+  get #fittingBytes(): number {
+    const bytes = Math.ceil(this.#containerShare * (this.resident?.limitBytes ?? Number.POSITIVE_INFINITY));
+    return Math.min(this.limitBytes, bytes);
+  }
+
   get freeBytes(): number {
     return heapShares.full * this.limitBytes - this.#usedBytes;
   }
@@ -150,8 +159,10 @@ export class MemoryBudget {
     this.#heap?.refresh(this.share);
     this.#usedBytes = this.#stateBytes + this.#otherBytes;
     const { resident, limitBytes } = this;
-    if (resident !== undefined)
-      this.#unbackedBytes = Math.max(0, (resident.neededBytes / resident.limitBytes) * limitBytes - this.#usedBytes);
+    if (resident !== undefined) {
+      const share = Math.max(resident.neededBytes / resident.limitBytes, this.#usedBytes / this.#fittingBytes);
+      this.#unbackedBytes = Math.max(0, Math.floor(share * limitBytes - this.#usedBytes));
+    }
     this.measure();
     this.isFilling = levelAt(this.share + (this.isFilling ? noiseShare : 0)).actions.has('warn');
     if (this.demands('refuse-large-clients')) this.#tightMs = this.#clock.monotonicMs();
@@ -220,7 +231,9 @@ export class MemoryBudget {
     const reserved = reservedBytes > 0 ? `, and ${mebibytes(reservedBytes)} are reserved for a failover` : '';
     const origin = this.#originOf(kind);
     const ofHeap = `${mebibytes(this.#usedBytes)} of ${mebibytes(this.limitBytes)} are in use`;
-    const use = `${this.#unbackedBytes > 0 ? this.resident?.describe() : ofHeap}${reserved}`;
+    const isLowered = this.#fittingBytes < this.limitBytes;
+    const lowered = isLowered ? `, and the container now suits a heap of ${mebibytes(this.#fittingBytes)}` : '';
+    const use = `${this.#unbackedBytes > 0 ? this.resident?.describe() : ofHeap}${lowered}${reserved}`;
     return `${use}; the largest state is ${stateKinds[kind]} with ${mebibytes(this.bytesOf(kind))}, created ${origin}`;
   }
 }

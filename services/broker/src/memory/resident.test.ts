@@ -1,6 +1,8 @@
 // What a broker does about the limit of its container, and about that of a coordinator.
+import { silentLogger } from '@naru/observability';
 import { expect, test, vi } from 'vitest';
 import { parseBrokerConfig } from '../config/broker-config.ts';
+import { DynamicConfig } from '../config/dynamic-config.ts';
 import { RequestBudget } from '../listeners/limits/request-budget.ts';
 import { deferredBytesMaxOf, withFittingBuffers } from '../start/buffer-defaults.ts';
 import { MemoryBudget } from './budget.ts';
@@ -29,6 +31,20 @@ test('only defaults are lowered, and only in a small container', () => {
   expect(withFittingBuffers(config, heapOf(512, 1_024))).toMatchObject({ ...given, ...lowered });
 });
 
+test('defaults follow a limit that shrinks and grows, also beside dynamic settings', () => {
+  const heap = heapOf(512, 4_096);
+  const parsed = parseBrokerConfig({ 'broker.id': 1, 'log.dirs': '/data', 'coordinator.connect': 'c:2181' });
+  const config = withFittingBuffers(parsed, heap);
+  const dynamic = new DynamicConfig(config, silentLogger);
+  dynamic.apply(new Map([['1', new Map([['max.connections', '5']])]]));
+  const sizesIn = (limitMiB: number): number[] => {
+    heap.resident.limitBytes = limitMiB * mebibyte;
+    const sizes = [config['queued.max.request.bytes'], dynamic.get('log.cleaner.dedupe.buffer.size')];
+    return sizes.map((bytes) => bytes / mebibyte);
+  };
+  expect([1_024, 4_096].flatMap(sizesIn)).toEqual([64, 48, 256, 128]);
+});
+
 test.each([
   [4_096, {}, 64],
   [1_024, {}, 32],
@@ -52,6 +68,27 @@ test('a full container stops large clients until it has room, but neither small 
   budget.update();
   expect([budget.isFull, admits(budget, 'large', 'groups', 10)]).toEqual([false, true]);
 });
+
+test.each([
+  [2_048, [false, false, true, false]],
+  // This heap was never derived from the container.
+  [400, [false, false, true, false]],
+  [3_072, [false, false, false, false]],
+])(
+  'a heap of %i MiB admits only the state that a restart in its shrunken container could load',
+  (heapMiB, expected) => {
+    const heap = heapOf(heapMiB, 4_096);
+    const budget = new MemoryBudget(heap.limitBytes, clock, heap);
+    budget.count('groups', () => 250 * mebibyte);
+    const isFullIn = (limitMiB: number): boolean => {
+      heap.resident.limitBytes = limitMiB * mebibyte;
+      budget.update();
+      expect(admits(budget, 'small', 'groups', 0.1)).toBe(true);
+      return budget.demands('refuse-large-clients');
+    };
+    expect([4_096, 1_024, 600, 4_096].map(isFullIn)).toEqual(expected);
+  },
+);
 
 test.each([1, 5, 500])('%i clients cannot fill a coordinator between two of its reports', (clientsCount) => {
   const budget = new MemoryBudget(4_096 * mebibyte, clock);

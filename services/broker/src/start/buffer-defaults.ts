@@ -8,12 +8,12 @@ const buffers = [
   ['log.cleaner.dedupe.buffer.size', 'cleaner'],
 ] as const;
 
-/** Lowers the defaults of the buffers to what the container or host has room for. */
+/** Lowers the defaults of the buffers to what the container or host has room for. They change with its limit. */
 export function withFittingBuffers(config: BrokerConfig, heap: Heap | undefined): BrokerConfig {
   const fitted = buffers
     .filter(([name]) => !config.givenSettings.has(name))
-    .map(([name, buffer]) => [name, bufferBytes(heap, buffer, config[name])]);
-  return { ...config, ...Object.fromEntries(fitted) };
+    .map(([name, buffer]) => [name, { get: () => bufferBytes(heap, buffer, config[name]) }]);
+  return Object.defineProperties({ ...config }, Object.fromEntries(fitted));
 }
 
 /**

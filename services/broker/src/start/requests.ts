@@ -181,7 +181,7 @@ export function serve(
   listeners: ListenerSet,
 ): ClientResources {
   const { runtime, config, dynamic, requests, parts } = context;
-  const budget = new RequestBudget(config['queued.max.request.bytes'], context.memory.resident);
+  const budget = new RequestBudget(() => config['queued.max.request.bytes'], context.memory.resident);
   const clientLimits = clientLimitsOf(context, handlers);
   const shared = { budget, requests, clientLimits, quotas: new QuotaEnforcer(handlers.quotas, runtime) };
   const kafka = kafkaFront(context, serving, handlers, shared);
@@ -206,7 +206,7 @@ function clientLimitsOf(
   { scheduler, admin }: RequestDependencies,
 ): ClientLimits {
   const limits = {
-    bytesMax: config['queued.max.response.bytes'],
+    bytesMax: () => config['queued.max.response.bytes'],
     readTimeoutMs: config['response.read.timeout.ms'],
     idleMsMax: config['connections.max.idle.ms'],
   };
@@ -256,7 +256,7 @@ function kafkaFront(
     limits: {
       idleMsMax: config['connections.max.idle.ms'],
       frameBytesMax: config['socket.request.max.bytes'],
-      receivedBytesMax: config['queued.max.request.bytes'],
+      receivedBytesMax: () => config['queued.max.request.bytes'],
     },
     clock,
     timers,

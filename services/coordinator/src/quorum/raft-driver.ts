@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import type { Entry, LogIndex, Message, Raft, Ready, SnapshotMeta } from '@naru/raft';
-import { assert, type Clock, type Timers } from '@naru/runtime';
+import { assert, type ByteLimit, type Clock, currentBytes, type Timers } from '@naru/runtime';
 import { QuorumError } from './errors.ts';
 import type { PendingRequests } from './pending-requests.ts';
 import type { RaftStorage } from './raft-storage.ts';
@@ -12,10 +12,10 @@ export interface SnapshotPolicy {
   /** Entries applied since the last snapshot after which the next is taken. */
   readonly thresholdEntries: number;
   /** Bytes of commands applied since the last snapshot after which the next is taken. */
-  readonly thresholdBytes: number;
+  readonly thresholdBytes: ByteLimit;
   /** Entries that are retained before a snapshot, so that a slightly lagging follower needs no snapshot. */
   readonly tailEntries: number;
-  readonly tailBytes: number;
+  readonly tailBytes: ByteLimit;
 }
 
 export interface RaftDriverOptions {
@@ -210,7 +210,7 @@ export class RaftDriver {
     // While a snapshot of the leader is being installed, Raft is ahead of the state.
     if (this.#savingSnapshot !== undefined || this.#compactionDue || this.#raft.appliedIndex !== this.#applied) return;
     const entries = this.#applied - this.#snapshotIndex;
-    const due = entries >= policy.thresholdEntries || this.#bytesSinceSnapshot >= policy.thresholdBytes;
+    const due = entries >= policy.thresholdEntries || this.#bytesSinceSnapshot >= currentBytes(policy.thresholdBytes);
     if ((due && entries > 0) || snapshots.isLost) this.#savingSnapshot = this.#takeSnapshot();
   }
 
@@ -238,7 +238,7 @@ export class RaftDriver {
     if (meta === undefined || this.#raft.stableIndex < meta.index) return;
     this.#compactionDue = undefined;
     const { tailEntries, tailBytes } = this.#options.policy;
-    const keepFrom = this.#raft.tailFrom(meta.index, tailEntries, tailBytes);
+    const keepFrom = this.#raft.tailFrom(meta.index, tailEntries, currentBytes(tailBytes));
     this.#raft.compact(meta, keepFrom);
     this.#options.storage.removeBefore(keepFrom).catch((error: unknown) => this.#fail(error));
   }

@@ -1,4 +1,5 @@
 import { RpcError } from '@naru/rpc';
+import { type ByteLimit, currentBytes } from '@naru/runtime';
 
 /**
  * Serving a request up to this size, such as a heartbeat or FindCoordinator, costs less than rejecting it and handling
@@ -15,13 +16,13 @@ const waitingMax = 10_000;
  * budget is exhausted. The head of the queue is admitted regardless of its size once no other large request is running.
  */
 export class CallBudget {
-  readonly #bytesMax: number;
+  readonly #bytesMax: ByteLimit;
   /** Waiting calls with their size in bytes, in the order of arrival. */
   readonly #waiting = new Map<() => void, number>();
   #smallBytes = 0;
   #largeBytes = 0;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: ByteLimit) {
     this.#bytesMax = bytesMax;
   }
 
@@ -58,7 +59,7 @@ export class CallBudget {
   }
 
   #fits(bytes: number): boolean {
-    return this.#largeBytes === 0 || this.#largeBytes + bytes <= this.#bytesMax;
+    return this.#largeBytes === 0 || this.#largeBytes + bytes <= currentBytes(this.#bytesMax);
   }
 
   /** Resolves when the call has been admitted. */

@@ -1,3 +1,5 @@
+import { type ByteLimit, currentBytes } from '@naru/runtime';
+
 /** A connection that receives a large request. */
 export interface Receiver {
   /** Called when there is memory for the request. */
@@ -16,7 +18,7 @@ interface Grant {
  * other memory is released.
  */
 export class FrameMemory {
-  readonly #bytesMax: number;
+  readonly #bytesMax: ByteLimit;
   readonly #nowMs: () => number;
   readonly #granted = new Map<Receiver, Grant>();
   /** Waiting receivers with the bytes that they need, in the order of arrival. */
@@ -24,7 +26,7 @@ export class FrameMemory {
   #grantedBytes = 0;
   #isGranting = false;
 
-  constructor(bytesMax: number, nowMs: () => number) {
+  constructor(bytesMax: ByteLimit, nowMs: () => number) {
     this.#bytesMax = bytesMax;
     this.#nowMs = nowMs;
   }
@@ -58,7 +60,7 @@ export class FrameMemory {
   }
 
   #fits(bytes: number): boolean {
-    return this.#grantedBytes === 0 || this.#grantedBytes + bytes <= this.#bytesMax;
+    return this.#grantedBytes === 0 || this.#grantedBytes + bytes <= currentBytes(this.#bytesMax);
   }
 
   #grant(receiver: Receiver, bytes: number): void {

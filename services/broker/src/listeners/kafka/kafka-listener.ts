@@ -1,6 +1,5 @@
 import type { Logger } from '@naru/observability';
-import type { Clock, Connection, Timer, Timers } from '@naru/runtime';
-import { TurnScheduler } from '@naru/runtime';
+import { type ByteLimit, type Clock, type Connection, type Timer, type Timers, TurnScheduler } from '@naru/runtime';
 import type { KafkaRegistry } from '../../requests/kafka/registry.ts';
 import type { AuditLog } from '../../security/audit-log.ts';
 import type { ClientSession } from '../../security/caller.ts';
@@ -21,7 +20,7 @@ export interface KafkaLimits {
   /** `socket.request.max.bytes`. */
   readonly frameBytesMax: number;
   /** Memory for large requests that are being received, over all connections. */
-  readonly receivedBytesMax: number;
+  readonly receivedBytesMax: ByteLimit;
 }
 
 export interface KafkaListenerOptions {

@@ -1,4 +1,10 @@
-import { type FrameProgress, preallocatedBytesMax, type ResidentMemory } from '@naru/runtime';
+import {
+  type ByteLimit,
+  currentBytes,
+  type FrameProgress,
+  preallocatedBytesMax,
+  type ResidentMemory,
+} from '@naru/runtime';
 import { CallBudget } from '../grpc/call-budget.ts';
 
 /** Heartbeats, commits and most administrative requests are smaller. */
@@ -19,12 +25,12 @@ export interface Pausable {
 export class RequestBudget {
   /** Budget for unary requests, which cannot be paused. */
   readonly calls: CallBudget;
-  readonly #bytesMax: number;
+  readonly #bytesMax: ByteLimit;
   readonly #paused = new Set<Pausable>();
   readonly #resident: ResidentMemory | undefined;
   #bytes = 0;
 
-  constructor(bytesMax: number, resident?: ResidentMemory) {
+  constructor(bytesMax: ByteLimit, resident?: ResidentMemory) {
     this.#resident = resident;
     this.#bytesMax = bytesMax;
     this.calls = new CallBudget(bytesMax);
@@ -42,7 +48,7 @@ export class RequestBudget {
   /** Pauses `source`, if there is one, when the budget is exceeded. */
   take(bytes: number, source: Pausable | undefined): void {
     this.#bytes += bytes;
-    if (source === undefined || this.#bytes <= this.#bytesMax || this.#paused.has(source)) return;
+    if (source === undefined || this.#bytes <= currentBytes(this.#bytesMax) || this.#paused.has(source)) return;
     this.#paused.add(source);
     source.pause();
   }
@@ -57,7 +63,7 @@ export class RequestBudget {
     // Clients with their default settings send no large requests.
     const isLarge = length > preallocatedBytesMax;
     resident.count(isLarge && filledBytes - partBytes <= preallocatedBytesMax ? length : partBytes);
-    const isOverdrawn = this.#bytes > this.#bytesMax;
+    const isOverdrawn = this.#bytes > currentBytes(this.#bytesMax);
     if (source !== undefined && isOverdrawn && resident.isShort) {
       this.take(0, source);
       return undefined;
@@ -70,7 +76,7 @@ export class RequestBudget {
   give(bytes: number): void {
     this.#bytes -= bytes;
     // Half of the budget must be free first. Otherwise every response would admit one request from each connection.
-    if (this.#paused.size === 0 || this.#bytes > this.#bytesMax / 2) return;
+    if (this.#paused.size === 0 || this.#bytes > currentBytes(this.#bytesMax) / 2) return;
     const waiting = [...this.#paused];
     this.#paused.clear();
     for (const source of waiting) source.resume();

@@ -1,16 +1,16 @@
-import { releaseBytes, retainBytes } from '@naru/runtime';
+import { type ByteLimit, currentBytes, releaseBytes, retainBytes } from '@naru/runtime';
 
 /**
  * The memory of the deferred appends of all logs. An append keeps its whole network buffer in memory, so each buffer
  * counts once with its full size.
  */
 export class DeferralBudget {
-  readonly #bytesMax: number;
+  readonly #bytesMax: ByteLimit;
   /** The number of deferred appends in each buffer. */
   readonly #counts = new Map<ArrayBufferLike, number>();
   #usedBytes = 0;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: ByteLimit) {
     this.#bytesMax = bytesMax;
   }
 
@@ -19,7 +19,7 @@ export class DeferralBudget {
     const { buffer } = bytes;
     const count = this.#counts.get(buffer) ?? 0;
     const usedBytes = this.#usedBytes + (count === 0 ? buffer.byteLength : 0);
-    if (usedBytes > Math.min(this.#bytesMax, diskBytesMax)) return false;
+    if (usedBytes > Math.min(currentBytes(this.#bytesMax), diskBytesMax)) return false;
     this.#usedBytes = usedBytes;
     this.#counts.set(buffer, count + 1);
     retainBytes(bytes);

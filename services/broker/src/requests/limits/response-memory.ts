@@ -1,4 +1,4 @@
-import type { Clock, Timer, Timers } from '@naru/runtime';
+import { type ByteLimit, type Clock, currentBytes, type Timer, type Timers } from '@naru/runtime';
 
 /**
  * While memory is low, the maximum size of a fetch response, and the amount of unread data at which a connection is no
@@ -16,7 +16,7 @@ const measureIntervalMs = 5;
 
 export interface ResponseLimits {
   /** `queued.max.response.bytes`. */
-  readonly bytesMax: number;
+  readonly bytesMax: ByteLimit;
   /** `response.read.timeout.ms`. */
   readonly readTimeoutMs: number;
   /** `connections.max.idle.ms`. */
@@ -93,7 +93,7 @@ export class ResponseMemory {
     // Responses that were read since the last measurement must not reduce the size of this response.
     this.#measure(reader, this.#clock.monotonicMs());
     if (this.isBehind(reader) || this.#isFull) return 0;
-    return Math.max(smallBytes, this.#limits.bytesMax / 2 - this.#bytes);
+    return Math.max(smallBytes, currentBytes(this.#limits.bytesMax) / 2 - this.#bytes);
   }
 
   /** Calls `callback` once, after the next measurement. */
@@ -108,11 +108,11 @@ export class ResponseMemory {
   }
 
   get #isShort(): boolean {
-    return this.#bytes >= this.#limits.bytesMax / 2;
+    return this.#bytes >= currentBytes(this.#limits.bytesMax) / 2;
   }
 
   get #isFull(): boolean {
-    return this.#bytes >= this.#limits.bytesMax;
+    return this.#bytes >= currentBytes(this.#limits.bytesMax);
   }
 
   #measure(reader: ResponseReader, nowMs: number): number {
