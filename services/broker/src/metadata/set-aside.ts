@@ -46,11 +46,8 @@ export function slowReplicas({ brokers }: MetadataImage, { topicId, partition, r
 export type Obstacle = 'second-fault' | 'restart' | 'reassignment' | 'copies';
 
 /** Why a partition needs one of its slow replicas. */
-export function obstacleOf(
-  image: MetadataImage,
-  set: ReplicaSet,
-  { brokerId, stage }: SlowReport,
-): Obstacle | undefined {
+export function obstacleOf(image: MetadataImage, set: ReplicaSet, report: SlowReport): Obstacle | undefined {
+  const { brokerId, stage } = report;
   const { brokers } = image;
   const [worst, second] = slowReplicas(image, set);
   if (worst?.brokerId !== brokerId || stage === second?.stage) return 'second-fault';

@@ -23,8 +23,10 @@ export function neighboursOf(brokers: Brokers, brokerId: number): readonly Broke
   });
 }
 
+type Reports = (brokers: Brokers) => readonly SlowReport[];
+
 /** Brokers are an immutable part of the image, and all partitions ask the same about them. */
-function cached(derive: (brokers: Brokers) => readonly SlowReport[]): (brokers: Brokers) => readonly SlowReport[] {
+function cached(derive: Reports): Reports {
   const results = new WeakMap<Brokers, readonly SlowReport[]>();
   return (brokers) => {
     if (!results.has(brokers)) results.set(brokers, derive(brokers));
@@ -40,15 +42,13 @@ function allReports(brokers: Brokers): readonly SlowReport[] {
     .sort(worstFirst);
 }
 
-export const currentReports: (brokers: Brokers) => readonly SlowReport[] = cached((brokers) =>
-  allReports(brokers).filter(isFault),
-);
+export const currentReports: Reports = cached((brokers) => allReports(brokers).filter(isFault));
 
 /**
  * A broker is believed about its own disks. Its responses need the reports of half of its neighbours, and of at least
  * two, because a single observer may itself be at fault.
  */
-export const agreedReports: (brokers: Brokers) => readonly SlowReport[] = cached((brokers) => {
+export const agreedReports: Reports = cached((brokers) => {
   const reports = canCompare(brokers) ? allReports(brokers) : [];
   const neededCount = Math.max(2, Math.ceil(Math.min(brokers.size - 1, neighboursMax) / 2));
   const ofPeers = reports.filter(({ operation }) => operation === 'responses');
@@ -57,9 +57,7 @@ export const agreedReports: (brokers: Brokers) => readonly SlowReport[] = cached
 });
 
 /** The reports on which the cluster acts, the worst first. */
-export const confirmedReports: (brokers: Brokers) => readonly SlowReport[] = cached((brokers) =>
-  agreedReports(brokers).filter(isFault),
-);
+export const confirmedReports: Reports = cached((brokers) => agreedReports(brokers).filter(isFault));
 
 const none: ReadonlyMap<number, SlowReport> = new Map();
 

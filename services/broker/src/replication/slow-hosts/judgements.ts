@@ -20,20 +20,15 @@ export interface Observer {
   readonly bytesPerSecond: number;
   /** How long one of its syncs may hang. */
   readonly stallMsMax: number;
+  /** Of the neighbours that respond. */
+  readonly responses: readonly replication.ProbeResponse[];
 }
 
-/** Compares the last period of a disk of the observer with the disks of the neighbours that respond. */
-export function judgeDisk(
-  disk: DiskMonitor,
-  { ownDelayMs, bytesPerSecond, stallMsMax }: Observer,
-  responses: readonly replication.ProbeResponse[],
-  readBytesPerSecond: number,
-): Judgement {
+/** Compares the last period of a disk of the observer with the disks of its neighbours. */
+export function judgeDisk(disk: DiskMonitor, load: number, observer: Observer): Judgement {
+  const { ownDelayMs, bytesPerSecond, stallMsMax, responses } = observer;
   const { commits, syncs } = disk;
-  const times = responses.flatMap(({ callMs = Infinity, syncMs }) =>
-    syncMs === undefined ? [] : Math.min(callMs, syncMs),
-  );
-  const peersMs = upperMedian(times) ?? Infinity;
+  const times = responses.flatMap(({ callMs, syncMs }) => callMs ?? syncMs ?? []);
   const peersCommitMs = upperMedian(responses.flatMap(({ syncMs }) => syncMs ?? [])) ?? Infinity;
   const comparableRate = Math.max(lightBytesPerSecond, ...responses.map((each) => 1.5 * each.bytesPerSecond));
   const overdueMs = Math.max(disk.overdueMs('sync'), disk.overdueMs('update'), disk.overdueMs('other'));
@@ -45,24 +40,18 @@ export function judgeDisk(
     // Syncs that no acknowledgement waits for, such as those of a compaction, may take longer.
     ms: Math.min(commits.currentMs, syncMs),
     stalledMs: syncs.stalledMs,
-    normalMs: peersMs + ownDelayMs,
+    normalMs: (upperMedian(times) ?? Infinity) + ownDelayMs,
     bestMs: Math.min(...times) + ownDelayMs,
     excused: { by: 'burst', ms: bytesPerSecond >= comparableRate ? Infinity : 0 },
-    load: readBytesPerSecond,
+    load,
     silentBesideMs: isSilent ? peersCommitMs : undefined,
   };
 }
 
 /** Compares the responses of a neighbour in the last period with those of the other neighbours. */
 export function judgeResponses(peer: ProbedPeer, others: readonly ProbedPeer[], observer: Observer): Judgement {
-  const { nowMs } = observer;
-  const {
-    silenceMsMax = Infinity,
-    isBusy,
-    workMs,
-    availableShare = Infinity,
-    sentBytesPerSecond,
-  } = peer.response ?? {};
+  const { nowMs, bytesPerSecond } = observer;
+  const { silenceMsMax = Infinity, isBusy, workMs, availableShare = Infinity } = peer.response ?? {};
   const times = others.flatMap(({ finding, meter }) => (finding?.stage === 'silent' ? [] : (meter.recentMs ?? [])));
   const peersMs = upperMedian(times) ?? peer.finding?.peersMs;
   // If all links lose packets or fail, each has quiet seconds, and stalls that are many times as long as its average.
@@ -74,8 +63,8 @@ export function judgeResponses(peer: ProbedPeer, others: readonly ProbedPeer[], 
   return {
     ms,
     stalledMs,
-    load: sentBytesPerSecond ?? 0,
-    isLimited: peer.isStrained(isLimited, observer.bytesPerSecond),
+    load: peer.response?.sentBytesPerSecond ?? 0,
+    isLimited: peer.isStrained(isLimited, bytesPerSecond),
     normalMs: peersMs === undefined ? undefined : Math.max(peersMs, usualMs),
     bestMs: 0,
     excused: { by: 'work', ms: isBusy && workMs === undefined ? Infinity : peer.workMs },

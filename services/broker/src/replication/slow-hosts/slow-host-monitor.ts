@@ -6,7 +6,7 @@ import { addressOf } from '../../metadata/endpoint.ts';
 import type { BrokerImage } from '../../metadata/metadata-image.ts';
 import { agreedReports, canCompare, currentReports, neighboursOf } from '../../metadata/slow-brokers.ts';
 import { isFault, type SlowReport } from '../../metadata/slow-reports.ts';
-import { hasOneLossyLink, judgeDisk, judgeResponses, type Observer } from './judgements.ts';
+import { hasOneLossyLink, judgeDisk, judgeResponses } from './judgements.ts';
 import { ProbedPeer } from './probed-peer.ts';
 import { Suspect } from './suspect.ts';
 
@@ -81,17 +81,16 @@ export class SlowHostMonitor {
     const { clock, disks, silenceMsMax, processor } = this.#options;
     if (isSuspicious) this.#alertUntilMs = clock.monotonicMs() + alertMs;
     if (isSuspicious) processor?.watch();
-    const used = disks.filter(({ commits }) => commits.recentMs !== undefined);
-    const slowestMs = (meter: 'commits' | 'syncs'): number | undefined =>
-      used.length === 0 ? undefined : Math.max(...used.map((disk) => disk[meter].recentMs ?? 0));
+    const times = disks.flatMap(({ commits }) => commits.recentMs ?? []);
+    const syncMs = times.length === 0 ? undefined : Math.max(...times);
     return {
       silenceMsMax,
       isBusy: (processor?.usedShare ?? 0) > busyShareMin,
       workMs: processor?.workMs,
       pausedMs: processor?.pausedMs,
       availableShare: processor?.availableShare,
-      syncMs: slowestMs('commits'),
-      callMs: slowestMs('syncs'),
+      syncMs,
+      callMs: syncMs && Math.min(syncMs, Math.max(...disks.map(({ syncs }) => syncs.recentMs ?? 0))),
       bytesPerSecond: this.#perSecond((each) => each.appendedBytes),
       sentBytesPerSecond: this.#perSecond((each) => each.sentBytes),
     };
@@ -123,7 +122,7 @@ export class SlowHostMonitor {
   }
 
   readonly #tick = (): void => {
-    const { clock, processor, stallMsMax, sentBytes, publish } = this.#options;
+    const { clock, processor, sentBytes, publish } = this.#options;
     const nowMs = clock.monotonicMs();
     const lateMs = Math.max(0, nowMs - this.#dueAtMs);
     this.#tickLater();
@@ -140,11 +139,7 @@ export class SlowHostMonitor {
     const sample = { atMs: nowMs, lateMs, appendedBytes: this.#appendedBytes, sentBytes: sentBytes(), readBytes };
     this.#samples = [...this.#samples.slice(-recentPeriods), sample];
     processor?.update(this.#neighbours.flatMap(({ response }) => response?.availableShare ?? []));
-    const ownDelayMs = Math.max(...this.#samples.map((each) => each.lateMs));
-    this.#judge(
-      { ownDelayMs, nowMs, bytesPerSecond: this.#perSecond((each) => each.appendedBytes), stallMsMax },
-      brokers,
-    );
+    this.#judge(nowMs, agreedReports(brokers));
     if (this.#isSuspicious || currentReports(brokers).length > 0) processor?.watch();
     publish(this.#reports());
     for (const peer of this.#neighbours) {
@@ -179,8 +174,7 @@ export class SlowHostMonitor {
     if (bytes !== this.#appendedBytes || isFetchOverdue()) this.#activeAtMs = nowMs;
     this.#appendedBytes = bytes;
     if (nowMs < Math.max(this.#activeAtMs + activeMs, this.#alertUntilMs)) return true;
-    if (this.#disks.some(({ suspect }) => suspect.meter.recentMs !== undefined) || this.#reports().length > 0)
-      return true;
+    if (this.#disks.some(({ disk }) => disk.commits.recentMs !== undefined) || this.#reports().length > 0) return true;
     return this.#neighbours.some(({ needsProbe, slowness }) => needsProbe || slowness.isSuspected);
   }
 
@@ -198,22 +192,22 @@ export class SlowHostMonitor {
     return nowMs < this.#activeAtMs + alertMs ? activePauseMs : undefined;
   };
 
-  #judge(observer: Observer, brokers: ReadonlyMap<number, BrokerImage>): void {
-    const reportsFor = (id: number, name: SlowReport['operation']): SlowReport[] =>
-      agreedReports(brokers).filter((each) => each.operation === name && (each.brokerId !== id || !isFault(each)));
+  #judge(nowMs: number, reports: readonly SlowReport[]): void {
+    const { brokerId, stallMsMax } = this.#options;
+    const ownDelayMs = Math.max(...this.#samples.map((each) => each.lateMs));
+    const bytesPerSecond = this.#perSecond((each) => each.appendedBytes);
     const responses = this.#neighbours.flatMap((peer) => (!isStalled(peer) && peer.response) || []);
+    const observer = { nowMs, stallMsMax, ownDelayMs, bytesPerSecond, responses };
+    const reportsFor = (id: number, name: SlowReport['operation']): SlowReport[] =>
+      reports.filter((each) => each.operation === name && (each.brokerId !== id || !isFault(each)));
     for (const [index, { disk, suspect }] of this.#disks.entries()) {
       const load = this.#perSecond(({ readBytes }) => readBytes[index] ?? 0);
-      suspect.add(
-        judgeDisk(disk, observer, responses, load),
-        reportsFor(this.#options.brokerId, 'syncs'),
-        observer.nowMs,
-      );
+      suspect.add(judgeDisk(disk, load, observer), reportsFor(brokerId, 'syncs'), nowMs);
     }
     for (const [id, peer] of this.#peers) {
       if (peer.response?.silenceMsMax === undefined) continue;
       const others = this.#neighbours.filter((other) => other !== peer && other.response !== undefined);
-      peer.add(judgeResponses(peer, others, observer), reportsFor(id, 'responses'), observer.nowMs);
+      peer.add(judgeResponses(peer, others, observer), reportsFor(id, 'responses'), nowMs);
     }
   }
 
