@@ -8,6 +8,7 @@ const procedureTitle = /^##+ (.*\b(?:replac|cop[iy]|move|remove|restor|recover|l
 /** The faults that follow each procedure, or where else it is simulated, or why it concerns no node and no disk. */
 const simulated: Readonly<Record<string, readonly FaultKind[] | string>> = {
   'addresses.md: A cluster that is replaced under its name': 'addresses/names.test.ts',
+  'ansible-disks.md: Move to other disks': ['move-files', 'copy-broker'],
   'ansible-hosts.md: Remove or replace a host': ['abandon-broker', 'abandon-coordinator', 'add-broker'],
   'ansible.md: Backup and restore': 'backup/restored-run.ts',
   'aws.md: Remove a host': ['abandon-broker', 'remove-broker'],
