@@ -1,8 +1,8 @@
 import type { SeededRandom } from '@naru/runtime/simulated';
 
 /**
- * All kinds of faults except those listed separately below. `docs/internals/simulation.md` describes them. A fault
- * chooses its victim when it is injected, using its own random sequence.
+ * All kinds of faults except those listed separately below. A fault chooses its victim when it is injected, using
+ * its own random sequence.
  */
 export const faultKinds = [
   'clog',
