@@ -35,6 +35,7 @@ const refusedBySite: readonly Edit[] = [
       refused: /allow_settings=\S*broker.id,listeners,\S*sasl.enabled.mechanisms/,
     },
   ]),
+  { set: { broker_settings: { 'super.users': 'User:admins' } }, refused: /changes super.users .* need User:admin/ },
   ...inBatch('ids', [
     { set: { naru_uid: 4242 }, refused: /naru_uid is 4242, but/ },
     { set: { naru_gid: 4242 }, refused: /naru_gid is 4242, but/ },
@@ -66,7 +67,7 @@ const appliedBySite: readonly Edit[] = [
     shows: /^broker.id=101$/m,
     removal: /belongs to broker 101/,
   },
-  { set: { broker_settings: { 'super.users': 'User:ops' } }, shows: /^super.users=User:admin;User:ops$/m },
+  { set: { broker_settings: { 'super.users': 'User:ops;User:admin' } }, shows: /^super.users=User:ops;User:admin$/m },
   { set: { coordinator_settings: { 'log.level': 'warn' } }, shows: /^log.level=warn$/m },
   { set: { advertised_host: '10.73.0.1{{ inventory_hostname[5] }}' }, shows: /CLIENTS:\/\/10.73.0.11:9094/ },
   { set: { certificate_names: ['balancer.example.com'] }, shows: /DNS:balancer.example.com/, lasts: true },

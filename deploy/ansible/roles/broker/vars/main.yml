@@ -59,11 +59,12 @@ broker_protected_settings: >-
     ['sasl.enabled.mechanisms', 'SCRAM-SHA-512', '.*SCRAM-SHA-512', 'admin signs in with SCRAM-SHA-512'],
     ['listener.name.clients.sasl.enabled.mechanisms', 'SCRAM-SHA-512', '.*SCRAM-SHA-512',
       'admin signs in with SCRAM-SHA-512'],
+    ['super.users', 'User:admin', '(.*;)? *User:admin *(;|$)', 'the playbooks and client.properties need User:admin'],
   ] if stage > 0 else []) + ([
     ['super.users', 'User:ANONYMOUS', '.*User:ANONYMOUS', 'the clients of the plaintext port need User:ANONYMOUS'],
   ] if stage == 3 and security_found | default(0) | int == 3 else []) -%}
   {%- set _ = rows.append({'file': '/etc/naru/broker-' ~ broker_id ~ '.properties', 'key': key, 'default': value,
-    'keep': keep, 'value': broker_settings.get(key, value), 'reason': reason}) -%}
+    'applies_to_new': key == 'super.users', 'keep': keep, 'value': broker_settings.get(key, value), 'reason': reason}) -%}
   {%- endfor -%}
   {{ rows }}
 

@@ -5,7 +5,8 @@ DOCUMENTATION = """
 module: changed_settings
 short_description: Compare protected settings with an installed file
 description:
-  - Returns the forbidden C(changes), each with the C(old) value. A file that does not exist has none.
+  - Returns the forbidden C(changes), each with the C(old) value.
+  - A file that does not exist has none, except for a setting with C(applies_to_new).
   - Only a change counts, so a value that is already installed is never refused.
 options:
   settings:
@@ -24,9 +25,13 @@ from ansible.module_utils.basic import AnsibleModule
 
 
 def changes_of(settings):
-    for setting in (setting for setting in settings if os.path.exists(setting["file"])):
-        with open(setting["file"], errors="replace") as file:
-            values = re.findall(r"(?m)^%s=(.*)" % re.escape(setting["key"]), file.read())
+    for setting in settings:
+        values = []
+        if os.path.exists(setting["file"]):
+            with open(setting["file"], errors="replace") as file:
+                values = re.findall(r"(?m)^%s=(.*)" % re.escape(setting["key"]), file.read())
+        elif not setting.get("applies_to_new"):
+            continue
         old, new = (str(value).strip() for value in ((values or [setting.get("default", "")])[-1], setting["value"]))
         keep = setting.get("keep", re.escape(old) + "$")
         if re.match(keep, old) and not re.match(keep, new):
