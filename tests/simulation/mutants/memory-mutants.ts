@@ -53,8 +53,8 @@ export const memoryMutants: readonly Mutant[] = [
   },
   {
     name: 'count-the-sockets-of-the-host',
-    line: 'const path = files.findLast((each) => counter.test(read(each)));',
-    wrong: 'const path = files.find((each) => counter.test(read(each)));',
+    line: 'for (const path of [...paths].reverse()) {',
+    wrong: 'for (const path of paths) {',
     ...ofSockets,
     file: `${service}memory-limit.ts`,
   },
