@@ -93,6 +93,8 @@ test.each(cases)('old and new $protocol clients follow the roles of a broker aft
     expect(cluster.broker(others[0] as number).publisher.image.brokers.has(victim)).toBe(true);
   const deadlineOf = (name: string): number => {
     if (name in forAnyBroker) return faultMs + 1_000;
+    // A transaction needs several requests in sequence, each with its own backoff.
+    if (name === 'transaction') return movedMs + 750;
     // Kafka's protocol does not reveal the election of a controller.
     return name === 'createTopics' && given.protocol === 'kafka' ? faultMs + 2_700 : movedMs + 600;
   };
