@@ -88,12 +88,14 @@ export function figuresOf(each: Case, measurement: Measurement): Figure[] {
       ),
     ];
   }
+  // A fault that may take longer to resolve still delays the writes from which the growth is calculated.
+  const isSettled = 1_000 * secondsMax <= settleMs;
   return [
     figure('longest write', writes.longest / 1_000, 's', secondsMax),
     figure('longest operation', Math.max(...latencies.values().map(({ longest }) => longest)) / 1_000, 's', secondsMax),
     figure('p50 of writes from 5 s on', p50, 'ms'),
-    figure('growth of the p50', growthOf(writes, 0.5), '×', 1.5),
-    figure('growth of the p99', growthOf(writes, 0.99), '×', 3),
+    figure('growth of the p50', growthOf(writes, 0.5), '×', isSettled ? 1.5 : undefined),
+    figure('growth of the p99', growthOf(writes, 0.99), '×', isSettled ? 3 : undefined),
     ...(background === undefined
       ? []
       : [
