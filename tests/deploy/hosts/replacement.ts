@@ -129,7 +129,12 @@ export class Replacements {
         /NOT RESTARTED.*drain 3 /.test(output),
         output.slice(-600),
       );
-      await this.#paste(await this.#expectFailure('checks', /not in the inventory: 3\./));
+      // The earlier steps have left two partitions whose only replica is on this broker.
+      const advice = await this.#expectFailure('checks', /not in the inventory: 3\./);
+      const refusal = await this.#paste(advice).then(() => 'the drain has succeeded', String);
+      const giveUp = /sudo \S+ drain 3 (?:\S+ ){4}--give-up=kept-id-1 --give-up=single-3$/.exec(refusal)?.[0];
+      this.#results.check('the drain offers to give up only the lost partitions', giveUp !== undefined, refusal);
+      await this.#paste(`on ${this.#hosts[0]?.name}: ${giveUp}`);
       await this.#tool('kafka-cluster', 'unregister', '--id', '3');
       await cluster.play('site');
       await this.#expectReplicas('the dead broker has no replicas', 3, 0);
