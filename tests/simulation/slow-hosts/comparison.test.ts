@@ -22,6 +22,14 @@ test.each(['idle/sync-300+sync-300', 'replay/degraded'])('%s ends with quick wri
   expect(toleratedIn(cluster)).toEqual([]);
 });
 
+test(
+  'a hung disk costs less than three seconds while the commits of a bulk load are long on all hosts',
+  options,
+  async () => {
+    expect((await run('burst-small-segments/hung')).longestMs).toBeLessThan(3_000);
+  },
+);
+
 test('a replay that saturates any disk moves its leader once and back, and a condition says so', options, async () => {
   const { movesCount, cluster } = await run('replay-fills-disk/none');
   expect(movesCount).toBe(2);

@@ -29,22 +29,22 @@ export function judgeDisk(disk: DiskMonitor, load: number, observer: Observer): 
   const { ownDelayMs, bytesPerSecond, stallMsMax, responses } = observer;
   const { commits, syncs } = disk;
   const times = responses.flatMap(({ callMs, syncMs }) => callMs ?? syncMs ?? []);
-  const peersCommitMs = upperMedian(responses.flatMap(({ syncMs }) => syncMs ?? [])) ?? Infinity;
+  const peersMs = upperMedian(times) ?? Infinity;
   const comparableRate = Math.max(lightBytesPerSecond, ...responses.map((each) => 1.5 * each.bytesPerSecond));
   const overdueMs = Math.max(disk.overdueMs('sync'), disk.overdueMs('update'), disk.overdueMs('other'));
   const isHung = overdueMs > stallMsMax - tickMs || disk.syncAgeMs >= stallMsMax + burstMs;
-  const isSilent = isHung && commits.stalledMs >= stallMsMax && isMuchSlower(commits.stalledMs, peersCommitMs);
+  const isSilent = isHung && commits.stalledMs >= stallMsMax && isMuchSlower(commits.stalledMs, peersMs);
   // A commit can need many syncs, and waits for more turns of a busy event loop than one sync does.
   const syncMs = syncs.currentMs + 2 * ownDelayMs;
   return {
     // Syncs that no acknowledgement waits for, such as those of a compaction, may take longer.
     ms: Math.min(commits.currentMs, syncMs),
     stalledMs: syncs.stalledMs,
-    normalMs: (upperMedian(times) ?? Infinity) + ownDelayMs,
+    normalMs: peersMs + ownDelayMs,
     bestMs: Math.min(...times) + ownDelayMs,
     excused: { by: 'burst', ms: bytesPerSecond >= comparableRate ? Infinity : 0 },
     load,
-    silentBesideMs: isSilent ? peersCommitMs : undefined,
+    silentBesideMs: isSilent ? peersMs : undefined,
   };
 }
 
