@@ -4,6 +4,7 @@ import { isInHistory } from '../../compatibility/release-code.ts';
 import { releases } from '../../compatibility/releases.ts';
 import { play } from './cases.ts';
 import type { Cluster, Version } from './cluster.ts';
+import { faults } from './faults.ts';
 import { regressionsOf } from './verdict.ts';
 
 const options = { timeout: 180_000 };
@@ -35,6 +36,21 @@ test('a replay that saturates any disk moves its leader once and back, and a con
   expect(movesCount).toBe(2);
   const text = /broker 1 on b1 has recently needed \d+ ms to sync .* followed a load .* until that load ends/;
   expect(toleratedIn(cluster)).toEqual([expect.stringMatching(text)]);
+});
+
+test('a single long sync does not end the result of a trial', options, async () => {
+  const { cluster } = await run('replay-fills-disk/none');
+  const leaders = new Set<unknown>();
+  for (let stalls = 0; stalls < 3; stalls++) {
+    const heal = faults.hung(cluster.hosts[0], cluster);
+    await cluster.sim.runFor(1200);
+    heal();
+    for (let i = 0; i < 16; i++) {
+      await cluster.sim.runFor(250);
+      leaders.add(cluster.leaderOf('load'));
+    }
+  }
+  expect([...leaders]).toEqual([1]);
 });
 
 test('a condition says why a partition needs a slow broker', options, async () => {

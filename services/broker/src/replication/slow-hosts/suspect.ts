@@ -65,7 +65,8 @@ export class Suspect {
     if (!isBetweenOperations && stalledMs <= countedStallMs) {
       const isLate = (ms: number): boolean => meter.idleMs === 0 && isMuchSlower(ms, normalMs, Boolean(finding));
       const figures = { ms: Math.max(...meter.recent), peersMs: normalMs };
-      const isLoad = finding === undefined && trial.excuses(figures.ms, reports);
+      // The longest recent time would let one long commit, as at a checkpoint, count against many periods.
+      const isLoad = finding === undefined && trial.excuses(ms, reports);
       const isSlow = isLate(ms - excused.ms) && !isLoad;
       if (isSlow) this.#figures = figures;
       slowness.observe(isSlow, nowMs, isLimited);
