@@ -11,6 +11,7 @@ export type Tier =
   | 'system'
   | 'compatibility'
   | 'connect'
+  | 'site'
   | 'end-to-end'
   | 'comparison'
   | 'connectors'
@@ -136,6 +137,7 @@ export const rules: readonly (readonly [Tier, readonly Pattern[]])[] = [
   ['comparison', [/^tests\/compatibility\/comparison\/.*\//]],
   ['compatibility', ['tests/compatibility/']],
   ['connect', connect],
+  ['site', ['tests/site/']],
   ['connectors', ['tests/connect/', 'tests/schema-registry/']],
   ['end-to-end', [/^tests\/(?!harness\/|fuzz\/).*\//]],
 ];

@@ -28,6 +28,7 @@ jobs:
           - chaos
           - compatibility
           - connect
+          - site
           - seeds
     uses: ./.github/workflows/stage.yml
     with:

@@ -84,6 +84,7 @@ const common: readonly Stage[] = [
     programs: ['pg_ctlcluster'],
     runs: 'paired',
   },
+  { ...tier('site', 'The manual as a website: its links, search and diagrams in Chromium', 15), runs: 'paired' },
 ];
 
 const seeds = (count: number): Stage =>

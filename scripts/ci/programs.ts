@@ -78,6 +78,7 @@ export const deployHosts: readonly string[] = [
   'buildah',
   'podman',
   'crun',
+  'docker-registry',
 ];
 export const kubernetes: readonly string[] = [
   'containerd',
@@ -98,6 +99,7 @@ export const kubernetes: readonly string[] = [
 export function programsOfTests(files: readonly string[]): string[] {
   const needs: readonly (readonly [RegExp, readonly string[]])[] = [
     [/^tests\/console\//, ['chromium', 'nginx']],
+    [/^tests\/site\//, ['chromium']],
     [/^tests\/(connect|schema-registry)\//, connectServers],
     [/^tests\/compatibility\//, ['pg_ctlcluster']],
     [/rotation.*\.system\./, ['logrotate']],
