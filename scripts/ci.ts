@@ -38,14 +38,13 @@ await runCommand(async () => {
   return interruption.signal.aborted ? interruptedStatus : hasFailed() ? 1 : 0;
 });
 
-async function runAll({ stages, change, resumes }: Plan): Promise<void> {
+async function runAll({ stages, failsFast, resumes }: Plan): Promise<void> {
   installMissing(stages.flatMap(({ programs = [] }) => programs));
   const runInSequence = async (queue: Iterable<Stage>): Promise<void> => {
     for (const stage of queue) {
       const earlier = resumes && results.passed(stage);
       if (earlier) report(stage, earlier, earlier.minutes, ', in an earlier run');
-      else if (interruption.signal.aborted || (change !== undefined && hasFailed()))
-        lines.push(`not run ${stage.name}`);
+      else if (interruption.signal.aborted || (failsFast && hasFailed())) lines.push(`not run ${stage.name}`);
       else await run(stage);
     }
   };

@@ -4,6 +4,7 @@
  */
 import { enableCompileCache } from 'node:module';
 import { join } from 'node:path';
+import { bareNames } from './tidy/bare-names.ts';
 import { missingRows } from './tidy/catalogue-rows.ts';
 import { importCircles } from './tidy/import-circles.ts';
 import { layering } from './tidy/layering.ts';
@@ -37,6 +38,7 @@ const problems = [
   ...missingPages(repository),
   ...unportable(repository),
   ...differentVersions(repository),
+  ...pages.flatMap(bareNames),
   ...pages.flatMap(unknownSettings),
   ...pages.flatMap((page) => unknownFlags(page, commands)),
 ];

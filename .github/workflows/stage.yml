@@ -33,7 +33,7 @@ jobs:
       NARU_CI_STRICT: 'true'
     steps:
       - name: Delete the runner's Android SDK, because only 14 GB of its disk are certain to be free
-        if: inputs.stage == '' && runner.environment == 'github-hosted'
+        if: inputs.mode != 'pull-request' && runner.environment == 'github-hosted'
         run: rm -rf /android/sdk
       - uses: actions/checkout@v5
         with:
@@ -45,7 +45,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
       - run: apt-get update -qq && apt-get install -qq -y --no-install-recommends python3-venv
       - name: Install a current Python for the newest Ansible, and a kubectl that supports components
-        if: inputs.stage == ''
+        if: inputs.mode != 'pull-request'
         run: micromamba create --yes --prefix "$PWD/.cache/conda" --channel conda-forge python kubernetes-client
       # Debian's Go is too old for the Go clients.
       - if: inputs.mode != 'pull-request'

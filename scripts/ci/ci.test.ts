@@ -30,6 +30,12 @@ test('the workflow of a pull request has a job for every stage of its gate', () 
   expect(jobs.sort()).toEqual(gates['pull-request'].map(({ name }) => name).sort());
 });
 
+test('each stage of the release gate is killed before its job in the workflow ends', () => {
+  const workflow = readFileSync(join(root, '.github/workflows/stage.yml'), 'utf8');
+  const jobMinutes = Number(/timeout-minutes: (\d+)/.exec(workflow)?.[1]);
+  expect(gates.release.filter(({ minutesMax }) => !(minutesMax < jobMinutes))).toEqual([]);
+});
+
 const strict = { isStrict: true, isPrepared: true };
 /** A passed and a skipped test, as vitest reports them. */
 const junitOf = (file: string, name: string): string =>

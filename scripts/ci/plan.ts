@@ -12,10 +12,11 @@ import { changedSince } from './git.ts';
 import { root } from './programs.ts';
 import { isUnknown, stagesFor } from './selection.ts';
 
-export const usage = `.ci/run [pull-request | release [--again] | --since COMMIT] [--list] [STAGE...]
+export const usage = `.ci/run [pull-request | release [--again] | --since COMMIT] [--fail-fast] [--list] [STAGE...]
 .ci/run explore [--minutes 60] [--seed N] [--list] [SEARCH...]
    --again          also run the stages of a release that have already passed on this commit
-   --since COMMIT   check the files that differ from this commit, and stop after the first stage that fails
+   --since COMMIT   check the files that differ from this commit; implies --fail-fast
+   --fail-fast      stop after the first stage that fails
    --minutes 60     explore for about this time, or until a search fails
    --seed N         selects the inputs and the order of the searches; by default, a new one
    --list           describe the stages or searches instead of running them
@@ -30,12 +31,13 @@ export interface Plan {
   readonly resumes?: boolean;
   /** Defined if the stages were selected by a change. */
   readonly change?: string;
+  readonly failsFast?: boolean;
 }
 
 /** Interprets the arguments of `.ci/run`. Throws a UsageError if they are invalid. */
 export function planOf(argv: readonly string[]): Plan {
   const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
-  const options = { since: text, minutes: text, seed: text, again: flag, list: flag, help: flag };
+  const options = { since: text, minutes: text, seed: text, again: flag, 'fail-fast': flag, list: flag, help: flag };
   const { values, positionals } = parseCommand(argv, options);
   const action = values.help ? 'help' : values.list ? 'list' : 'run';
   const [first, ...rest] = positionals;
@@ -47,11 +49,12 @@ export function planOf(argv: readonly string[]): Plan {
     return { action, exploration, stages: exploration.searches.map((search) => turnOf(search, exploration.seed)) };
   }
   refuseTogether(values, ['minutes', 'seed'], "only for '.ci/run explore', because a gate always runs whole");
-  if (gate === gates.release) return { action, stages: named(gate, rest), resumes: !values.again };
-  if (gate !== undefined) return { action, stages: named(gate, rest) };
-  if (values.since === undefined) return { action, stages: named(gates['pull-request'], positionals) };
+  const failsFast = values['fail-fast'] === true;
+  if (gate === gates.release) return { action, stages: named(gate, rest), resumes: !values.again, failsFast };
+  if (gate !== undefined) return { action, stages: named(gate, rest), failsFast };
+  if (values.since === undefined) return { action, stages: named(gates['pull-request'], positionals), failsFast };
   const changed = changedSince(values.since, root);
-  return { action, stages: named(stagesFor(changed), positionals), change: describe(changed) };
+  return { action, stages: named(stagesFor(changed), positionals), change: describe(changed), failsFast: true };
 }
 
 function explorationOf(names: readonly string[], values: { seed?: string; minutes?: string }): Exploration {

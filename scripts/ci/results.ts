@@ -55,15 +55,18 @@ export class Results {
 
   /** One line for each thing that a release of the current commit still needs. */
   missing(stages: readonly Stage[], nowMs = Date.now()): string[] {
-    const { turns } = this;
-    const failedTurns = turns.filter(({ failed }) => failed > 0).map(({ stage }) => stage);
+    const failedTurns = this.turns.filter(({ failed }) => failed > 0).map(({ stage }) => stage);
     const lines = [...stages.filter((stage) => !this.passed(stage)), ...failedTurns].map((stage) => {
       const last = this.#lastOf(stage);
       return `${stage.name}${last ? ` (${last.failed > 0 ? 'failed' : 'passed'} on ${last.commit.slice(0, 8)})` : ''}`;
     });
-    const recent = turns.filter(({ endedMs }) => nowMs - endedMs < searchAgeMsMax);
-    const leftMinutes = Math.ceil(recent.reduce((left, { minutes }) => left - minutes, searchMinutes));
+    const leftMinutes = this.searchMinutesLeft(nowMs);
     return leftMinutes > 0 ? [...lines, `.ci/run explore --minutes ${leftMinutes}`] : lines;
+  }
+
+  searchMinutesLeft(nowMs = Date.now()): number {
+    const recent = this.turns.filter(({ endedMs }) => nowMs - endedMs < searchAgeMsMax);
+    return Math.ceil(recent.reduce((left, { minutes }) => left - minutes, searchMinutes));
   }
 
   #lastOf({ command }: Stage): Result | undefined {

@@ -8,7 +8,7 @@ import { readManifest, root } from '../package/manifest.ts';
 import { sha256, writeArchive } from './archive.ts';
 import { Contents } from './contents.ts';
 import { writePackages } from './packages.ts';
-import { ReleaseError } from './run.ts';
+import { ReleaseError, runMain } from './run.ts';
 import { readSource, type Source } from './source.ts';
 import { targets } from './target.ts';
 
@@ -106,11 +106,4 @@ async function writeChecksums(directory: string, version: string): Promise<void>
   writeFileSync(join(directory, 'SHA256SUMS'), lines.join(''));
 }
 
-try {
-  await main();
-} catch (error) {
-  // The message of a system error, such as a full disk, already names the cause.
-  if (!(error instanceof ReleaseError || (error instanceof Error && 'syscall' in error))) throw error;
-  console.error(error.message);
-  process.exitCode = 1;
-}
+await runMain(main);

@@ -1,8 +1,15 @@
 import { readManifest, root } from '../package/manifest.ts';
 import { run } from './run.ts';
 
-/** The workspaces that are released as npm packages, besides `naru` itself. */
+/** The workspaces that are released as npm packages, besides `naru`. The SDK is first, because others need it. */
 const services = ['client', 'streams', 'schema-registry', 'testing'];
+
+export const packageNames: readonly string[] = [...services.map((name) => `@naru/${name}`), 'naru'];
+
+/** The name that `npm pack` gives to the file of a package. */
+export function packageFile(name: string, version: string): string {
+  return `${name.replace('@', '').replace('/', '-')}-${version}.tgz`;
+}
 
 /** Writes the npm packages into the directory, and returns the names of their files. */
 export function writePackages(directory: string): string[] {
@@ -14,5 +21,5 @@ export function writePackages(directory: string): string[] {
       root,
     );
   const { version } = readManifest(root);
-  return ['naru', ...services.map((name) => `naru-${name}`)].map((name) => `${name}-${version}.tgz`);
+  return packageNames.map((name) => packageFile(name, version));
 }

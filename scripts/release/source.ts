@@ -26,6 +26,6 @@ export function filesOf(folder: string): readonly string[] {
   return git(['ls-files', '-z', '--cached', '--others', '--exclude-standard', folder]).split('\0').filter(Boolean);
 }
 
-function git(args: readonly string[]): string {
+export function git(args: readonly string[]): string {
   return run('git', args, root);
 }

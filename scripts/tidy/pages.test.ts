@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { bareNames } from './bare-names.ts';
 import { missingRows } from './catalogue-rows.ts';
 import { unknownFlags } from './flags.ts';
 import { brokenLinks } from './links.ts';
@@ -147,4 +148,17 @@ naru cluster start --help
   expect(problems('`naru topics --creat`')).toEqual(['a.md:1: topics has no flag --creat: see its --help']);
   expect(problems('\n`bin/kafka-topics.sh [--lost=1] --list`')).toEqual([expect.stringContaining('no flag --lost')]);
   expect(problems('```sh\nkafka-topics.sh --list \\\n  --lost\n```')).toEqual([expect.stringMatching(/^a\.md:2:/)]);
+});
+
+test.each([
+  ['npm install naru', 1],
+  ['npm i --save-dev pg @naru/testing', 1],
+  ['use `npx naru`', 1],
+  ['npx --yes kafka-topics.sh --list', 1],
+  ['docker run --publish 9092:9092 naru:1.0.0', 1],
+  ['docker run --pull never naru:1.0.0', 0],
+  ['npm install ./naru-client-1.0.0.tgz /path/to/naru/naru-1.0.0.tgz', 0],
+  ['npm pack -w @naru/client', 0],
+])('%s downloads %i unpublished names', (text, count) => {
+  expect(bareNames({ path: 'a.md', text })).toHaveLength(count);
 });

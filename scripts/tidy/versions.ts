@@ -8,6 +8,6 @@ export function differentVersions({ files, read }: Repository): string[] {
     .filter((path) => /^(?:packages|services)\/[^/]+\/package\.json$/.test(path) && versionOf(path) !== expected)
     .map(
       (path) =>
-        `${path}: the version is ${versionOf(path)}, not ${expected}: run npm version ${expected} --workspaces --allow-same-version`,
+        `${path}: the version is ${versionOf(path)}, not ${expected}: run npm version ${expected} --allow-same-version`,
     );
 }

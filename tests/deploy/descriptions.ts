@@ -3,7 +3,7 @@ import type { Descriptions } from '../harness/listing.ts';
 export const descriptions: Descriptions = {
   checks: 'Playbooks, shell scripts and units, checked with their linters and with systemd',
   ansible: 'The playbooks without hosts: conditions and facts, checks.yml on existing data, disks, and apply.yml',
-  container: 'The Compose files, the image with killed and replaced services, and the commands of Testcontainers',
+  container: 'The Compose files, the image with killed and replaced services, Testcontainers, and the publishing',
   kubernetes: 'The manifests against schemas and rules. The parts kubernetes-… run on a real Kubernetes',
   'kubernetes-install': 'The installation with the topics and users of a file, and a rollout behind a drained machine',
   'kubernetes-accepted': 'The API server accepts the components, and each overlay over that of every release',

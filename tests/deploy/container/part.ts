@@ -6,6 +6,7 @@ import { buildReleases } from '../hosts/releases.ts';
 import type { Part, Results } from '../part.ts';
 import { Engine } from './engine.ts';
 import type { ComposeFile } from './project.ts';
+import { checkPublishing } from './publishing.ts';
 import { checkDefaults, checkEntryPoint, checkProject, checkTestcontainers } from './scenarios.ts';
 import { checkTestcontainersForNode } from './testcontainers.ts';
 
@@ -55,7 +56,8 @@ async function checkImage(results: Results, files: readonly ComposeFile[]): Prom
   } catch (error) {
     throw new Unavailable(`there is no base image: ${(error as Error).message}`);
   }
-  const { folder, version } = await buildReleases(false);
+  const release = await buildReleases(false);
+  const { folder, version } = release;
   const argv = [`--build-arg=BASE=${base}`, `--build-arg=VERSION=${version}`, `--tag=${image}`];
   const built = await engine.build([...argv, '--file', join(root, 'deploy/container/Containerfile'), folder]);
   results.check('buildah builds the image on a base from mmdebstrap', built.status === 0, built.stderr);
@@ -70,6 +72,7 @@ async function checkImage(results: Results, files: readonly ComposeFile[]): Prom
   await checkTestcontainers(results, engine, image);
   for (const file of files) await checkProject(results, engine, file);
   await checkTestcontainersForNode(results, engine, image);
+  await checkPublishing(results, engine, base, release);
 }
 
 async function checkMachine(): Promise<void> {
