@@ -72,7 +72,8 @@ describe('names on the pages exist', () => {
 
 test('the index links to every page of the manual', () => {
   const index = read('docs/README.md');
-  // The pages beside the index only point to a new address.
-  const others = manualPages.map((page) => page.slice('docs/'.length)).filter((page) => page.includes('/'));
+  const others = manualPages
+    .filter((page) => page !== 'docs/README.md' && !read(page).startsWith('# Moved:'))
+    .map((page) => page.slice('docs/'.length));
   expect(others.filter((page) => !index.includes(`](${page})`))).toEqual([]);
 });
