@@ -41,7 +41,7 @@ function select(what: string, list: string | undefined, known: readonly string[]
 }
 
 async function compare(cases: Readonly<Record<string, Case>>, duringMs: number, options: Options): Promise<Figure[]> {
-  const { baseline, withKafka, scale, overrides: brokerSettings, warmUpSeconds = 40 } = options;
+  const { baseline, withKafka, scale, overrides: brokerSettings, warmUpSeconds = 180 } = options;
   const names = select('case', options.cases, Object.keys(cases));
   const chosen = select('system', options.systems, ['naru', 'kafka', ...(baseline ? ['baseline'] : [])]);
   const systems = new Set([...chosen, ...(baseline ? ['baseline'] : [])]);
