@@ -16,6 +16,8 @@ test.each([
   ['a new cost (things) | 3 | 0', '3.0 things', 'a new cost (A, gp3), from one run'],
 ])('any figure can be the worst result: %s', (cells, naru, label) => {
   const section = `<!-- figures of other -->
+Measured with Naru ${headlinesOf(page)[0]?.release} by a test.
+
 | Workload | Figure | Naru, gp3 | Kafka 9, gp3 | Ratio |
 |---|---|---|---|---|
 | A | consumed (records/s) | 9,000,000 | 1 |  |
@@ -23,4 +25,9 @@ test.each([
 |  | ${cells} |  |
 <!-- end of figures -->`;
   expect(rowOf(headlinesOf(page + section).at(-1)!).slice(0, 2)).toEqual([`Naru's worst result: ${label}`, naru]);
+});
+
+test('the README shows figures of one release', () => {
+  const mixed = page.replace(/Naru \S+(?= by `npm run bench -- --only gp3)/, 'Naru 0.0.1');
+  expect(() => headlinesOf(mixed)).toThrow(/figures of one release, but 'gp3' is of 0.0.1/);
 });

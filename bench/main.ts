@@ -51,8 +51,7 @@ import { benchShareConsumers } from './workloads/share-consumers.ts';
 import { benchSqlSink } from './workloads/sql-sink.ts';
 import { benchStart } from './workloads/start.ts';
 import { benchStreams } from './workloads/streams.ts';
-import { benchTls } from './workloads/tls.ts';
-import { benchCommitRate, benchTransactions } from './workloads/transactions.ts';
+import { benchTransactions } from './workloads/transactions.ts';
 import { benchVerify } from './workloads/verify.ts';
 import { benchWorkerThreads } from './workloads/worker-threads.ts';
 import { benchBacklogMemory, benchBesideBullMq, benchWorkers } from './workloads/workers.ts';
@@ -137,10 +136,8 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   access: benchAccess,
   logins: benchAuthentication,
   'registry-access': benchRegistryAccess,
-  tls: benchTls,
   quotas: benchQuotas,
   requests: () => benchRequests(values),
-  'commit-rate': benchCommitRate,
   transactions: benchTransactions,
   'share-consumers': () => benchShareConsumers(loadOptions),
   bullmq: () => benchBesideBullMq(loadOptions),
@@ -174,6 +171,8 @@ const aliases = new Map([
   ['kafka', 'light'],
   ['transactions-beside-kafka', 'commits'],
   ['restart', 'recovery'],
+  ['tls', 'secured'],
+  ['commit-rate', 'transactions'],
 ]);
 const standard = values.systems || values.workloads ? ['load'] : ['load', 'start'];
 const all = Object.keys(benches);

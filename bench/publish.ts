@@ -9,7 +9,8 @@ import { join } from 'node:path';
 import { chartOf } from './chart.ts';
 import { headlinesOf, rowOf } from './headlines.ts';
 import { publishPauses } from './kafka-clients/recipe.ts';
-import { cellsOf, type Figure, footnotesOf, type Run } from './report.ts';
+import { footnotesOf, type Run } from './report.ts';
+import { markdownTable, tablesOf } from './tables.ts';
 
 const root = join(import.meta.dirname, '..');
 const resultsPath = 'docs/reference/benchmarks.md';
@@ -22,53 +23,52 @@ function readRun(path: string): Run {
   return run;
 }
 
-function markdownTable([header = [], ...rows]: readonly (readonly string[])[]): string {
-  const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
-  return [line(header), `|${'---|'.repeat(header.length)}`, ...rows.map(line)].join('\n');
-}
-
 /** Replaces what follows `<!-- figures of NAME -->`. A marker that ends in `: TITLE` gives the figures a heading. */
 function replaceFigures(page: string, name: string, blocks: readonly string[]): void {
   const path = join(root, page);
-  const text = readFileSync(path, 'utf8');
   const section = new RegExp(`(<!-- figures of ${name}(?:: (.+))? -->)[^]*?(<!-- end of figures -->)`);
-  if (!section.test(text)) console.error(`Skipped ${name}: ${page} has no section for it`);
   const fill = (_: string, start: string, title: string | undefined, end: string): string =>
     [start, ...(title === undefined ? [] : [`### ${title}`]), ...blocks, end].join('\n\n');
-  writeFileSync(path, text.replace(section, fill));
+  writeFileSync(path, readFileSync(path, 'utf8').replace(section, fill));
 }
 
-/** Aims, the warm-up and other checkouts help to judge a run, but are no results of the product. */
-function resultsOf(figures: readonly Figure[]): Figure[] {
-  return figures
-    .filter(({ name }) => !/(warm-up|JVM compilers)$/i.test(name))
-    .map(({ runs, ...figure }) => {
-      const systems = Object.entries(runs ?? {}).filter(([title]) => !title.startsWith('Baseline'));
-      return { ...figure, aim: undefined, ...(runs && { runs: Object.fromEntries(systems) }) };
-    });
+/** A section may have several benchmarks, which one run must have measured. */
+function publish(run: Run): void {
+  const sections = readFileSync(join(root, resultsPath), 'utf8').match(/(?<=<!-- figures of )[\w,-]+/g) ?? [];
+  const measured = new Set(run.figures.map(({ benchmark }) => String(benchmark)));
+  const published = new Set<string>();
+  for (const section of sections) {
+    const names = section.split(',');
+    if (!names.every((name) => measured.has(name))) continue;
+    const figures = names.flatMap((name) => run.figures.filter(({ benchmark }) => benchmark === name));
+    publishSection(section, { ...run, figures });
+    for (const name of names) published.add(name);
+  }
+  for (const name of measured.difference(published)) {
+    const section = sections.find((each) => each.split(',').includes(name));
+    console.error(
+      `Skipped ${name}: ${section ? `its section needs --only ${section}` : 'it has no generated section'}`,
+    );
+  }
 }
 
-function publish(name: string, run: Run): void {
+function publishSection(name: string, run: Run): void {
   const { cores, cpu, memoryBytes, node } = run.machine;
   const command = ['npm run bench -- --only', name, ...run.flags].join(' ').replace(/(--baseline) \S+/, '$1 DIRECTORY');
   const machine = `${cores} cores (${cpu}) with ${Math.round(memoryBytes / 2 ** 30)} GiB and Node ${node}`;
   const release = run.version === undefined ? '' : ` with Naru ${run.version}`;
   const source = [`Measured${release} by \`${command}\` on ${machine}.`, ...footnotesOf(run.figures)].join('\n');
-  replaceFigures(resultsPath, name, [source, markdownTable(cellsOf(resultsOf(run.figures), run.kafka))]);
+  replaceFigures(resultsPath, name, [source, ...tablesOf(name, run.figures, run.kafka).map(markdownTable)]);
   if (name === 'kafka-clients') publishPauses(run.figures);
 }
 
 function publishHeadlines(): void {
   const headlines = headlinesOf(readFileSync(join(root, resultsPath), 'utf8'));
-  const { peer } = headlines[0]!;
-  const rows = headlines.map(rowOf);
+  const peer = headlines[0]!.peer.replace(/,.*/, '');
+  const header = ['Figure', `Naru ${headlines[0]!.release}`, peer];
   writeFileSync(join(root, chartPath), chartOf(headlines, peer));
-  const image = `![The figures of the following table as bars](${chartPath})`;
-  replaceFigures('README.md', 'headlines', [image, markdownTable([['Figure', 'Naru', peer], ...rows])]);
+  replaceFigures('README.md', 'headlines', [markdownTable([header, ...headlines.map(rowOf)])]);
 }
 
-for (const run of process.argv.slice(2).map(readRun)) {
-  for (const [name, figures] of Map.groupBy(run.figures, ({ benchmark }) => String(benchmark)))
-    publish(name, { ...run, figures });
-}
+for (const run of process.argv.slice(2).map(readRun)) publish(run);
 publishHeadlines();

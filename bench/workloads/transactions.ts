@@ -22,21 +22,6 @@ export async function benchTransactions(): Promise<Figure[]> {
   return [single, many, await untilVisible(servers), await latencyOfOthers(servers), await shareOfThroughput(servers)];
 }
 
-/** Measures only the transactions of one producer, beside its plain writes. */
-export async function benchCommitRate(): Promise<Figure[]> {
-  await using cluster = await startLocalCluster();
-  await using client = new Client({ 'bootstrap.servers': cluster.bootstrapServers });
-  const topic = 'single';
-  await createTopic(client, {
-    name: topic,
-    partitions: 3,
-    replicationFactor: 3,
-    configs: { 'min.insync.replicas': 2 },
-  });
-  const figure = await commitRate(cluster.bootstrapServers, { topic, producers: 1, ignoredSeconds: 10 }, 300);
-  return [{ ...figure, aim: { value: 0.3, bound: 'at least', of: 'limit' } }];
-}
-
 async function commitRate(
   servers: string,
   load: Pick<Commits, 'topic' | 'producers' | 'ignoredSeconds'>,
