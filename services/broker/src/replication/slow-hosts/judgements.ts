@@ -30,10 +30,13 @@ export function judgeDisk(disk: DiskMonitor, load: number, observer: Observer): 
   const { commits, syncs } = disk;
   const times = responses.flatMap(({ callMs, syncMs }) => callMs ?? syncMs ?? []);
   const peersMs = upperMedian(times) ?? Infinity;
+  const peersCommitMs = upperMedian(responses.flatMap(({ syncMs }) => syncMs ?? [])) ?? Infinity;
   const comparableRate = Math.max(lightBytesPerSecond, ...responses.map((each) => 1.5 * each.bytesPerSecond));
   const overdueMs = Math.max(disk.overdueMs('sync'), disk.overdueMs('update'), disk.overdueMs('other'));
   const isHung = overdueMs > stallMsMax - tickMs || disk.syncAgeMs >= stallMsMax + burstMs;
-  const isSilent = isHung && commits.stalledMs >= stallMsMax && isMuchSlower(commits.stalledMs, peersMs);
+  // During a bulk load, the commits of all brokers are long, so only single syncs reveal a hung disk.
+  const isAlone = isMuchSlower(commits.stalledMs, peersCommitMs) || isMuchSlower(syncs.stalledMs, peersMs);
+  const isSilent = isHung && commits.stalledMs >= stallMsMax && isAlone;
   // A commit can need many syncs, and waits for more turns of a busy event loop than one sync does.
   const syncMs = syncs.currentMs + 2 * ownDelayMs;
   return {
