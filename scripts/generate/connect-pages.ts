@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Settings } from '@naru/config';
 import { httpsPrefix, httpsSettings } from '@naru/http';
 import { registryClientSettings, serializerSettings } from '@naru/schema-registry/codecs';
@@ -13,6 +14,9 @@ import { connectTypesPage } from './connect-types-page.ts';
 import { markdownTable } from './markdown-table.ts';
 import { withCode } from './setting-text.ts';
 import { page, table } from './settings-pages.ts';
+
+/** Fewer shared settings are quicker to read again than to look up. */
+const sharedSettingsMin = 3;
 
 /** The pages that list the settings of Connect and of the schema registry, by their path. */
 export async function connectPages(): Promise<ReadonlyMap<string, string>> {
@@ -99,15 +103,31 @@ and [converters](../connect/converters.md) that use it.`,
   );
 }
 
-function pluginSections(
+async function pluginSections(
   plugins: readonly BuiltIn<Configurable>[],
   shared: Configurable = { config: {} },
 ): Promise<string[]> {
-  return Promise.all(
-    plugins.map(async ({ name, aliases, load }) =>
-      section(name.replace('$Value', ''), without(await load(), shared), `Names: ${codeList([name, ...aliases])}.`),
-    ),
-  );
+  const listed = new Map<string, Configurable>();
+  const sections: string[] = [];
+  for (const { name, aliases, load } of plugins) {
+    const title = name.replace('$Value', '');
+    let plugin = without(await load(), shared);
+    const sentences = [`Names: ${codeList([name, ...aliases])}.`];
+    for (const [otherTitle, other] of listed) {
+      const same = Object.entries(plugin.config).filter(
+        ([each, setting]) => !setting.required && isDeepStrictEqual(setting, other.config[each]),
+      );
+      if (same.length < sharedSettingsMin) continue;
+      const names = same.map(([each]) => each);
+      sentences.push(
+        `It shares these settings with [${otherTitle}](#${otherTitle.toLowerCase()}): ${codeList(names)}.`,
+      );
+      plugin = without(plugin, { config: Object.fromEntries(same) });
+    }
+    listed.set(title, plugin);
+    sections.push(section(title, plugin, sentences.join('\n')));
+  }
+  return sections;
 }
 
 function section(title: string, plugin: Configurable, introduction = ''): string {

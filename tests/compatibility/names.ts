@@ -30,6 +30,7 @@ function namesOnPage(file: string): string[] {
   const sections = readFileSync(file, 'utf8').split('\n## ');
   return sections.flatMap((section) => {
     const kind = pluginPages.includes(page) ? `${page}#${section.split('\n', 1)}` : page;
-    return (section.match(/(?<=^\| `)[\w.-]+(?=`)/gm) ?? []).map((name) => `${kind} ${name}`);
+    const names = section.match(/(?<=^(?:\| |It shares these settings .*[:,] )`)[\w.-]+(?=`)/gm) ?? [];
+    return names.map((name) => `${kind} ${name}`);
   });
 }
