@@ -1,4 +1,5 @@
 # Deploys the manual to the repository's pages. The owner selects "GitHub Actions" as their source in the settings.
+# Until then, the workflow only builds the site.
 name: Pages
 
 on:
@@ -19,6 +20,8 @@ jobs:
     permissions:
       contents: read
       pages: read
+    outputs:
+      enabled: ${{ steps.pages.outcome == 'success' }}
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
@@ -26,6 +29,9 @@ jobs:
           node-version: 24
       - id: pages
         uses: actions/configure-pages@v5
+        continue-on-error: true
+      - if: steps.pages.outcome != 'success'
+        run: echo "::warning::The site is not deployed. Select GitHub Actions as the source of the repository's pages."
       - run: npm ci
       - run: npm run site -- --build-only --base "$BASE/"
         env:
@@ -36,6 +42,7 @@ jobs:
 
   deploy:
     needs: build
+    if: needs.build.outputs.enabled == 'true'
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
