@@ -3,6 +3,8 @@ import type { ClusterContext } from './cluster-context.ts';
 
 /** A response that is missing for this long after it was due is reported as a problem. */
 const lateAfterMs = 2_000;
+/** A former leader answers the writes that its successor commits. This wait still lets a silent one go after 2 s. */
+const handoverMs = 350;
 /** The longest interval between two refreshes of the metadata for an overdue request. */
 const refreshIntervalMsMax = 500;
 
@@ -41,6 +43,7 @@ export class PendingRequest {
   /** The delay at the last check that found the response overdue. */
   #delayMs = 0;
   #isTimedOut = false;
+  #replacedAtMs: number | undefined;
 
   constructor(sentMs: number, terms: RequestTerms) {
     const { heldMs = 0, previousDelayMs = 0, timeoutMs = Number.POSITIVE_INFINITY, stream } = terms;
@@ -68,6 +71,12 @@ export class PendingRequest {
 
   get isTimedOut(): boolean {
     return this.#isTimedOut;
+  }
+
+  /** Whether the response is late, although the broker has had time to hand over the writes that it had in flight. */
+  isLateAfterHandover(isReplaced: boolean, nowMs: number): boolean {
+    this.#replacedAtMs = isReplaced ? (this.#replacedAtMs ?? nowMs) : undefined;
+    return this.isLate && nowMs - (this.#replacedAtMs ?? nowMs) >= handoverMs;
   }
 
   /** For how long the response has been due. */

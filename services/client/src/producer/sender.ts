@@ -226,7 +226,7 @@ export class Sender {
           request.pending = new PendingRequest(resumeMs, { timeoutMs: this.#settings.requestTimeoutMs });
         }
         request.pending.check(this.#cluster.metadata, lane.brokerId, nowMs);
-        if (request.pending.isTimedOut || this.#isReplaced(request.pending, lane.brokerId, queues)) {
+        if (request.pending.isTimedOut || this.#isReplaced(request.pending, lane.brokerId, queues, nowMs)) {
           const level = request.pending.isTimedOut || request.pending.isLate ? 'warn' : 'debug';
           this.#cluster.logger[level]({ broker: lane.brokerId }, 'produce request timed out');
           lane.reset();
@@ -241,9 +241,10 @@ export class Sender {
   }
 
   /** If a retry could duplicate records or use up `retries`, the former leader has more time to respond. */
-  #isReplaced(pending: PendingRequest, brokerId: number, queues: readonly PartitionQueue[]): boolean {
+  #isReplaced(pending: PendingRequest, brokerId: number, queues: readonly PartitionQueue[], nowMs: number): boolean {
     const { metadata } = this.#cluster;
-    if (pending.isLate && queues.every((queue) => metadata.hasOtherLeader(queue, brokerId))) return true;
+    const haveAllMoved = queues.every((queue) => metadata.hasOtherLeader(queue, brokerId));
+    if (pending.isLateAfterHandover(haveAllMoved, nowMs)) return true;
     const mayRepeat = pending.isOverdue && this.#settings.isIdempotent && this.#settings.retriesMax >= ampleRetries;
     return mayRepeat && queues.some((queue) => metadata.hasElectedOther(queue, brokerId));
   }
