@@ -65,6 +65,8 @@ const scripts = new Map<string, Script>([
   ...names.map((name): [string, Script] => [name, async (cluster) => faults[name](cluster.hosts[0], cluster)]),
   ...(['starved', 'limited', 'lossy-10'] as const).map((name): [string, Script] => [`all-${name}`, onAllHosts(name)]),
   ['all-cut-off', cutAllLinks],
+  // The load is on broker 1 or 2.
+  ['third-sync-300', async (cluster) => faults['sync-300'](cluster.hosts[2], cluster)],
   ...pairs.flatMap(([first, second]): [string, Script][] => [
     [`${first}+${second}`, inTurn(first, second)],
     [`${first}>${second}`, withTheLeaders(first, second)],
@@ -89,11 +91,15 @@ export interface Outcome {
   /** The most changes of leader that any partition has had. */
   readonly movesCount: number;
   readonly duplicatesCount: number;
+  /** The writes are also quick if the backup makes no progress. */
+  readonly isBackupMissing: boolean;
 }
 
 function durationMsOf(name: string): number {
   // A broker that is slow only while it leads must get its leaders back several times.
   if (name === 'steady/limited') return 60_000;
+  // The second fault can make any release begin the backup again, and a short run would measure only when it did so.
+  if (/^backup\/.*\+/.test(name)) return 25_000;
   // Bursts alone delay almost half of the writes, so a single slow second would decide the median of a short run.
   return /^burst(-unreplicated)?\//.test(name) ? 25_000 : 13_000;
 }
@@ -138,6 +144,7 @@ export async function play(
     longestMs: Math.max(...writes.map(msOf)),
     movesCount: Math.max(...moves.map(({ count }) => count)),
     duplicatesCount: tally.duplicates,
+    isBackupMissing: load === 'backup' && cluster.image.backup?.complete === undefined,
     cluster,
   };
 }

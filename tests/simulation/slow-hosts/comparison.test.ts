@@ -38,6 +38,18 @@ test('a replay that saturates any disk moves its leader once and back, and a con
   expect(toleratedIn(cluster)).toEqual([expect.stringMatching(text)]);
 });
 
+test('a slow disk does not return because a load slows the disk of another broker', options, async () => {
+  expect((await run('backup/sync-300')).movesCount).toBe(1);
+});
+
+test('a bulk load without idempotence waits for the responses of its former leader', options, async () => {
+  expect(await run('burst-small-segments/sync-50')).toMatchObject({ movesCount: 1, duplicatesCount: 0 });
+});
+
+test('the steady load of a busy broker does not excuse a second starved host', options, async () => {
+  expect((await run('hot/starved+starved')).medianMs).toBeLessThan(30);
+});
+
 test('a single long sync does not end the result of a trial', options, async () => {
   const { cluster } = await run('replay-fills-disk/none');
   const leaders = new Set<unknown>();

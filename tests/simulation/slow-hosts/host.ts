@@ -59,7 +59,9 @@ export class Host {
     const demand = this.demandCores();
     const cores = this.runningShare * Math.min(demand, this.limitCores);
     this.#cpu = { atMs: sim.nowMs, totalMs: this.cpuMs(), cores };
-    const pauseMs = periodMs * Math.max(demand - smoothCores, demand > this.limitCores ? 1 - this.limitCores : 0);
+    const pausedShare = Math.max(demand - smoothCores, demand > this.limitCores ? 1 - this.limitCores : 0);
+    // A whole pause could cover each moment in which a starved host runs, and would freeze it.
+    const pauseMs = periodMs * pausedShare * this.runningShare;
     if (pauseMs > 0) {
       this.node.pause();
       sim.at(pauseMs, () => this.node.resume());

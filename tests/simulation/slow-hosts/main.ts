@@ -23,6 +23,7 @@ const usage = `npm run sim:slow-hosts -- [--cases PATTERN] [--seed 1] [--workers
    --code LIST       a release or current, or one for each broker, as in 0.8.0,current,0.8.0
    --list            prints the names of the cases
    --trace           plays the cases only with --code, and prints what the brokers log
+A dash in place of the duplicates means that the backup has not finished.
 Exit status 1: a case is clearly worse than in a release. 2: wrong arguments. 130: interrupted.`;
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
@@ -43,8 +44,10 @@ function cachePathOf(run: Run): string | undefined {
   return join(compiledPath, `slow-hosts-${hash('sha256', JSON.stringify([run, sources])).slice(0, 24)}.json`);
 }
 
-const format = ({ medianMs, longestMs, movesCount, duplicatesCount }: Outcome): string =>
-  [medianMs, longestMs, movesCount, duplicatesCount].map((figure, i) => `${figure}`.padStart(i < 2 ? 6 : 3)).join('');
+function format({ medianMs, longestMs, movesCount, duplicatesCount, isBackupMissing }: Outcome): string {
+  const figures = [medianMs, longestMs, movesCount, isBackupMissing ? '-' : duplicatesCount];
+  return figures.map((figure, i) => `${figure}`.padStart(i < 2 ? 6 : 3)).join('');
+}
 
 /** Each row has the runs of one case, of which the last is compared with the others. */
 async function compare(rows: readonly (readonly Run[])[], workers: number): Promise<number> {

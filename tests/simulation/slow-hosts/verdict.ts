@@ -4,9 +4,11 @@ import type { Outcome } from './cases.ts';
 function deficitsOf(outcome: Outcome, other: Outcome): string[] {
   const isWorse = {
     median: outcome.medianMs > 1.5 * other.medianMs + 5,
-    longest: outcome.longestMs > Math.max(1.5 * other.longestMs, 3_000),
+    // A write that waits for a change of leader still needs its usual time.
+    longest: outcome.longestMs > Math.max(1.5 * other.longestMs, 3_000 + other.medianMs),
     moves: outcome.movesCount > other.movesCount + 2,
     duplicates: outcome.duplicatesCount > 0 && other.duplicatesCount === 0,
+    backup: outcome.isBackupMissing && !other.isBackupMissing,
   };
   return Object.entries(isWorse).flatMap(([name, holds]) => (holds ? name : []));
 }

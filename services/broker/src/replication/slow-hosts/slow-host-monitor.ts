@@ -83,6 +83,7 @@ export class SlowHostMonitor {
     if (isSuspicious) processor?.watch();
     const times = disks.flatMap(({ commits }) => commits.recentMs ?? []);
     const syncMs = times.length === 0 ? undefined : Math.max(...times);
+    const callMs = Math.max(0, ...this.#disks.map(({ disk, suspect }) => suspect.unloadedMs(disk.syncs.recentMs ?? 0)));
     return {
       silenceMsMax,
       isBusy: (processor?.usedShare ?? 0) > busyShareMin,
@@ -90,7 +91,7 @@ export class SlowHostMonitor {
       pausedMs: processor?.pausedMs,
       availableShare: processor?.availableShare,
       syncMs,
-      callMs: syncMs && Math.min(syncMs, Math.max(...disks.map(({ syncs }) => syncs.recentMs ?? 0))),
+      callMs: syncMs && Math.min(syncMs, callMs),
       bytesPerSecond: this.#perSecond((each) => each.appendedBytes),
       sentBytesPerSecond: this.#perSecond((each) => each.sentBytes),
     };

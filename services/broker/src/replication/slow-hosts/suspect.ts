@@ -15,7 +15,7 @@ export interface Judgement {
   readonly stalledMs: number;
   /** The time of the same operation elsewhere. Without it, the period counts as normal. */
   readonly normalMs: number | undefined;
-  /** Its time on a host without any delay. */
+  /** Its time on a healthy host with the same work. */
   readonly bestMs: number;
   /** The part of the time that a burst of writes, or the work of the processor, explains. */
   readonly excused: { readonly by: Excuse; readonly ms: number };
@@ -46,6 +46,12 @@ export class Suspect {
   get finding(): Pick<SlowReport, 'stage' | 'ms' | 'peersMs' | 'hasNewLoad'> | undefined {
     const { stage } = this.slowness;
     return stage && { stage: this.#isSilent ? 'silent' : stage, ...this.#figures, hasNewLoad: this.trial.tookPart };
+  }
+
+  /** The time with which others compare themselves. The load of one disk must not excuse a fault of another. */
+  unloadedMs(ms: number): number {
+    const { tolerated } = this.trial;
+    return tolerated?.stage === 'load' ? Math.min(ms, tolerated.peersMs) : ms;
   }
 
   endPeriod(waitingMs = 0): void {

@@ -21,11 +21,13 @@ export class Trial {
   tookPart = false;
   tolerated: Tolerated | undefined;
   readonly #excused = new Slowness();
+  #lastExcuse: Excuse | undefined;
   #toleratedAtMs = 0;
   #usualLoad = 0;
 
   observe(load: number, isQuick: boolean, nowMs: number): void {
-    if (isQuick && !this.#excused.isSuspected)
+    // A busy broker must get used to its load too, or that load would excuse its later faults.
+    if (isQuick && !(this.#excused.isSuspected && this.#lastExcuse === 'load'))
       this.#usualLoad = Math.min(load, this.#usualLoad + (load - this.#usualLoad) / learnedPeriods);
     this.hasNewLoad = load > newLoad.factor * this.#usualLoad + newLoad.bytesPerSecond;
     if (nowMs - this.#toleratedAtMs > toleratedMs) this.tolerated = undefined;
@@ -40,6 +42,7 @@ export class Trial {
   /** Counts a period. The first figures of a load are kept, because they limit what it excuses later. */
   count(excused: Tolerated | undefined, nowMs: number): void {
     this.#excused.observe(excused !== undefined, nowMs);
+    this.#lastExcuse = excused?.stage ?? this.#lastExcuse;
     this.tookPart ||= excused?.stage === 'load';
     if (excused === undefined || this.#excused.stage !== 'slow') return;
     if (this.tolerated?.stage !== 'load') this.tolerated = excused;

@@ -85,7 +85,10 @@ export interface ProbeResponse {
   isReady?:
     | boolean
     | undefined;
-  /** The duration of a single call of its disk, of which one of those syncs can need many. Absent before 0.8.0. */
+  /**
+   * The duration of a single call of its disk, of which one of those syncs can need many. Absent before 0.8.0.
+   * If a load explains that duration, this is the duration on other brokers.
+   */
   callMs?:
     | number
     | undefined;
