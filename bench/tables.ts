@@ -5,6 +5,7 @@ import { cellsOf, type Figure, formatNumber, median } from './report.ts';
 type Table = readonly (readonly string[])[];
 
 const requestsMax = 8;
+const asides = /^limit: |(warm-up|JVM compilers|: main threads? .*)$/i;
 
 export function markdownTable([header = [], ...rows]: Table): string {
   const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
@@ -19,13 +20,13 @@ export function tablesOf(benchmark: string, figures: readonly Figure[], kafkaNam
   return [cellsOf(results, kafkaName)];
 }
 
-/** Aims, the warm-up and other checkouts help to judge a run, but are no results of the product. */
+/** Aims, the warm-up, the machine's limits and other checkouts help to judge a run, but are not published. */
 function resultsOf(figures: readonly Figure[]): Figure[] {
   const names = new Set(figures.map(({ name }) => name));
   const repeatsAcknowledged = (name: string): boolean =>
     name.endsWith(': consumed') && names.has(name.replace(/consumed$/, 'acknowledged'));
   return figures
-    .filter(({ name }) => !/(warm-up|JVM compilers|: main threads? .*)$/i.test(name) && !repeatsAcknowledged(name))
+    .filter(({ name }) => !asides.test(name) && !repeatsAcknowledged(name))
     .map(({ runs, ...figure }) => {
       const systems = Object.entries(runs ?? {}).filter(([title]) => !title.startsWith('Baseline'));
       return { ...figure, aim: undefined, ...(runs && { runs: Object.fromEntries(systems) }) };

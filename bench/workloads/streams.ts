@@ -6,7 +6,7 @@ import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { run } from '../../tests/harness/processes.ts';
 import { createTopic } from '../../tests/harness/topics.ts';
 import { release } from '../kafka/apache-cluster.ts';
-import { type Figure, median } from '../report.ts';
+import { atLeast, type Figure, median } from '../report.ts';
 import type { Load, Measured } from '../streams/load.ts';
 import { type InputRecord, restoredTopic, type StreamsWorkload, streamsWorkloads } from '../streams/workloads.ts';
 
@@ -183,25 +183,20 @@ function figuresOf(
   baseline?: Measured,
   java?: Measured,
 ): Figure[] {
-  const rate = (name: string, { count, wallMs, cpuMs }: Measured): Figure => ({
-    name,
-    value: (1_000 * count) / wallMs,
-    unit: `${unit}s/s`,
-    note: `${((1_000 * cpuMs) / count).toFixed(1)} µs of CPU a ${unit}; ${count.toLocaleString('en-US')} ${unit}s`,
-  });
-  const beside = (other: Measured, name: string, ratioUnit: string, least: number): Figure[] => [
-    rate(`  ${name}`, other),
-    {
-      name: "  Naru's rate",
-      value: other.wallMs / naru.wallMs,
-      unit: ratioUnit,
-      aim: { value: least, bound: 'at least' },
-      note: `${(other.cpuMs / naru.cpuMs).toFixed(2)} by CPU time`,
-    },
-  ];
-  return [
-    rate(`streams: ${title}`, naru),
-    ...(baseline ? beside(baseline, 'baseline', "of the baseline's", partitions === undefined ? 0.95 : 0.9) : []),
-    ...(java ? beside(java, `Kafka Streams ${release.version}`, "of Java's", aim) : []),
-  ];
+  const rateOf = ({ count, wallMs }: Measured): number => (1_000 * count) / wallMs;
+  const own = { name: title, value: rateOf(naru), unit: `${unit}s/s` };
+  const beside = (other: Measured | undefined, name: string, least: number): Figure | [] =>
+    other === undefined
+      ? []
+      : {
+          ...own,
+          limit: { name, value: rateOf(other) },
+          aim: atLeast(least, 'limit'),
+          note: `${(other.cpuMs / naru.cpuMs).toFixed(2)} by CPU time`,
+        };
+  const figures = [
+    beside(baseline, 'baseline', partitions === undefined ? 0.95 : 0.9),
+    beside(java, 'Java', aim),
+  ].flat();
+  return figures.length > 0 ? figures : [own];
 }
