@@ -62,12 +62,13 @@ export function joinBytes(chunks: readonly Uint8Array[]): Buffer {
   return joined;
 }
 
-/** Keeps the whole buffer that contains `bytes` from being reused. */
-export function retainBytes(bytes: Uint8Array): void {
+/** Keeps the whole buffer that contains `bytes` from being reused. Returns false if they need no release. */
+export function retainBytes(bytes: Uint8Array): boolean {
   const lease = leases.get(bytes.buffer);
-  if (lease === undefined) return;
+  if (lease === undefined) return false;
   assert(lease.holders > 0, 'bytes are not used after their release');
   lease.holders++;
+  return true;
 }
 
 export function releaseBytes(bytes: Uint8Array): void {

@@ -8,6 +8,7 @@ import {
   type Headers,
   Http2Error,
   headerListBytesMax,
+  readUint32,
 } from './protocol.ts';
 
 export interface FrameEvents {
@@ -78,10 +79,10 @@ export class FrameReader {
   }
 
   #beginFrame(): void {
-    const length = this.#header.readUIntBE(0, 3);
+    const length = readUint32(this.#header, 0) >>> 8;
     this.#type = this.#header[3] as number;
     this.#flags = this.#header[4] as number;
-    this.#stream = this.#header.readUInt32BE(5) & 0x7fff_ffff;
+    this.#stream = readUint32(this.#header, 5) & 0x7fff_ffff;
     this.#headerFilled = 0;
     this.#checkSequence();
     if (length > frameBytesMax) throw new Http2Error('frameSizeError', `a frame has ${length} bytes`);

@@ -1,5 +1,5 @@
-import { type Connection, releaseAll, releaseBytes, retainBytes, takeBytes } from '@naru/runtime';
-import { frameHeaderBytes } from './protocol.ts';
+import { type Connection, releaseAll, releaseBytes, takeBytes } from '@naru/runtime';
+import { frameHeaderBytes, writeUint32 } from './protocol.ts';
 
 /** Smaller chunks are copied into one buffer with the frame headers. Larger chunks are written without a copy. */
 export const copyBytesMax = 8_192;
@@ -17,17 +17,17 @@ export class FrameWriter {
   /** The caller must add exactly `length` bytes of payload before the next frame. */
   beginFrame(type: number, flags: number, stream: number, length: number): void {
     const header = Buffer.allocUnsafe(frameHeaderBytes);
-    header.writeUIntBE(length, 0, 3);
-    header[3] = type;
+    writeUint32(header, 0, 256 * length + type);
     header[4] = flags;
-    header.writeUInt32BE(stream, 5);
-    this.#push(header);
+    writeUint32(header, 5, stream);
+    this.add(header);
   }
 
-  /** Retains the chunk until it is written. */
-  add(chunk: Uint8Array): void {
-    retainBytes(chunk);
-    this.#push(chunk);
+  /** The caller has retained the piece, which is released when it is written. */
+  add(piece: Uint8Array): void {
+    this.#pieces.push(piece);
+    this.#bytes += piece.length;
+    if (piece.length < copyBytesMax) this.#copiedBytes += piece.length;
   }
 
   /** Returns the result of `Connection.write`. */
@@ -55,17 +55,11 @@ export class FrameWriter {
     this.#copiedBytes = 0;
     return isFlowing;
   }
-
-  #push(piece: Uint8Array): void {
-    this.#pieces.push(piece);
-    this.#bytes += piece.length;
-    if (piece.length < copyBytesMax) this.#copiedBytes += piece.length;
-  }
 }
 
 /** The payload of RST_STREAM, WINDOW_UPDATE and GOAWAY consists of 32-bit integers. */
 export function encodeIntegers(...values: readonly number[]): Buffer {
   const payload = Buffer.allocUnsafe(4 * values.length);
-  for (const [index, value] of values.entries()) payload.writeUInt32BE(value, 4 * index);
+  for (const [index, value] of values.entries()) writeUint32(payload, 4 * index, value);
   return payload;
 }

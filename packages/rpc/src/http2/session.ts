@@ -1,4 +1,4 @@
-import type { Connection, ConnectionHandler } from '@naru/runtime';
+import { type Connection, type ConnectionHandler, retainBytes } from '@naru/runtime';
 import { type FrameEvents, FrameReader } from './frame-reader.ts';
 import { encodeIntegers, FrameWriter } from './frame-writer.ts';
 import {
@@ -61,7 +61,7 @@ export class Http2Session implements ConnectionHandler, StreamOwner {
   readonly #writer = new FrameWriter();
   readonly #streams = new Map<number, Http2Stream>();
   /** The streams with frames to send, in round-robin order. */
-  readonly #scheduled = new Set<Http2Stream>();
+  #scheduled = new Set<Http2Stream>();
   /** The streams whose `onSent` is due. */
   readonly #served: Http2Stream[] = [];
   #peer = initialSettings;
@@ -155,6 +155,7 @@ export class Http2Session implements ConnectionHandler, StreamOwner {
     if (this.#isClosed) return;
     if (this.#isCongested) this.#unreadFrames++;
     this.#writer.beginFrame(type, flags, stream, payload.length);
+    retainBytes(payload);
     this.#writer.add(payload);
     this.#flushSoon();
   }
@@ -207,6 +208,8 @@ export class Http2Session implements ConnectionHandler, StreamOwner {
       this.#sendWindow -= stream.sendQueued(this.#writer, Math.min(this.#sendWindow, this.#peer.frameBytesMax));
       this.#served.push(stream);
     }
+    // A long-lived set would allocate each new table in the old generation of the heap.
+    if (this.#scheduled.size === 0) this.#scheduled = new Set();
     if (blocked !== undefined) for (const stream of blocked) this.#scheduled.add(stream);
   }
 

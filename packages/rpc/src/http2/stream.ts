@@ -200,9 +200,11 @@ export class Http2Stream {
     const chunk = this.#queue.first as Uint8Array;
     const start = this.#firstSentBytes;
     const end = Math.min(chunk.length, start + bytesMax);
+    // The writer takes over the chunk with its last part.
+    if (end === chunk.length) this.#queue.shift();
+    else retainBytes(chunk);
     writer.add(end - start === chunk.length ? chunk : chunk.subarray(start, end));
     this.#firstSentBytes = end < chunk.length ? end : 0;
-    if (end === chunk.length) releaseBytes(this.#queue.shift() as Uint8Array);
     return end - start;
   }
 

@@ -1,4 +1,5 @@
 import { FrameBuffer, type FrameProgress } from '@naru/runtime';
+import { readUint32, writeUint32 } from '../http2/protocol.ts';
 import { RpcError, type StatusCode } from '../status.ts';
 import { messageTooLarge } from '../stream/message-stream.ts';
 
@@ -11,7 +12,7 @@ export const prefixBytes = 5;
 export function messagePrefix(length: number): Buffer {
   const prefix = Buffer.allocUnsafe(prefixBytes);
   prefix[0] = 0;
-  prefix.writeUInt32BE(length, 1);
+  writeUint32(prefix, 1, length);
   return prefix;
 }
 
@@ -71,7 +72,7 @@ export class MessageUnframer {
 
   #checkedLength(): number {
     if (this.#prefix[0] !== 0) throw new RpcError(this.#whenCompressed, 'compressed messages are not supported');
-    const length = this.#prefix.readUInt32BE(1);
+    const length = readUint32(this.#prefix, 1);
     if (length > this.#messageBytesMax) throw messageTooLarge(length, this.#messageBytesMax);
     return length;
   }

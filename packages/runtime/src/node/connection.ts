@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { assert } from '../assert.ts';
-import { releaseAll, retainAll } from '../buffer-pool.ts';
+import { releaseAll, retainBytes } from '../buffer-pool.ts';
 import { type Address, type Connection, type ConnectionHandler, NetworkError } from '../network.ts';
 import type { PeerCertificate } from '../tls.ts';
 import { toNetworkError } from './network-error.ts';
@@ -74,13 +74,15 @@ export class NodeConnection implements Connection {
     if (this.#closed || socket.writableEnded || socket.destroyed) return false;
     const last = chunks.length - 1;
     if (last < 0) return !socket.writableNeedDrain;
-    retainAll(chunks);
+    const pooled = chunks.filter(retainBytes);
+    // After an error, the system may still be reading the bytes, so they are left to the garbage collector.
+    const release = (error?: Error | null): void => {
+      if (!error && !socket.destroyed) releaseAll(pooled);
+    };
     if (last > 0) socket.cork();
     for (let index = 0; index < last; index++) socket.write(chunks[index] as Uint8Array);
-    socket.write(chunks[last] as Uint8Array, (error) => {
-      // After an error, the system may still be reading the bytes, so they are left to the garbage collector.
-      if (!error && !socket.destroyed) releaseAll(chunks);
-    });
+    // A callback costs a `nextTick`, even if the write completes at once.
+    socket.write(chunks[last] as Uint8Array, pooled.length > 0 ? release : undefined);
     if (last > 0) socket.uncork();
     return !socket.writableNeedDrain;
   }

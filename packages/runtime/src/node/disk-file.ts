@@ -19,7 +19,6 @@ import { DiskError, type DiskFile } from '../disk.ts';
 import { toDiskError } from './disk-error.ts';
 
 const closeAsync = promisify(close);
-const syncAsync = promisify(fdatasync);
 const readAsync = promisify(read);
 const writeAsync = promisify(writev);
 
@@ -173,8 +172,11 @@ export class NodeDiskFile implements DiskFile {
   }
 
   #syncThrough(descriptor: number): Promise<void> {
-    return syncAsync(descriptor).catch((error: unknown) => {
-      this.#failure ??= toDiskError(error, 'sync', this.path);
+    return new Promise((resolve) => {
+      fdatasync(descriptor, (error) => {
+        if (error) this.#failure ??= toDiskError(error, 'sync', this.path);
+        resolve();
+      });
     });
   }
 
