@@ -156,8 +156,8 @@ const deferral: readonly Rule[] = [
   [
     'defer-an-append-with-acks-1',
     'partition-log.ts',
-    'this.#append(records, nextOffset, awaitsCommit);',
-    'this.#append(records, nextOffset, true);',
+    'this.#append(records, nextOffset, nowMs, awaitsCommit);',
+    'this.#append(records, nextOffset, nowMs, true);',
   ],
 ];
 
@@ -194,7 +194,7 @@ const discardsOfLogs: readonly Rule[] = [
 ];
 
 const discardsOfReplicas: readonly Rule[] = [
-  ['wait-for-a-refused-sync', 'local-replica.ts', 'this.refusedSyncWatchers.wakeAll();', ''],
+  ['wait-for-a-refused-sync', 'local-replica.ts', 'if (isRefused) this.refusedSyncWatchers.wakeAll();', ''],
 ];
 
 function mutantsOf(

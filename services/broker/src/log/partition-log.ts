@@ -373,20 +373,25 @@ export class PartitionLog {
    * With `awaitsCommit`, the batches are acknowledged only after a `commit`, so their write can be deferred until then.
    */
   appendAsLeader(records: Uint8Array, leaderEpoch: number, nowMs: number, awaitsCommit = false): LeaderAppend {
-    assert(
-      leaderEpoch === this.latestEpoch,
-      `append with leader epoch ${leaderEpoch}, but ${this.latestEpoch} is assigned`,
-    );
+    assert(leaderEpoch === this.latestEpoch, 'a leader appends in the epoch that is assigned to its log');
     const baseOffset = this.#bounds.logEndOffset;
     const isLogAppendTime = this.config['message.timestamp.type'] === 'LogAppendTime';
     const logAppendTimeMs = isLogAppendTime ? nowMs : undefined;
     const nextOffset = assignOffsets(records, { baseOffset, leaderEpoch, logAppendTimeMs });
     assert(nextOffset > baseOffset, 'an append has records');
-    this.#append(records, nextOffset, awaitsCommit);
+    this.#append(records, nextOffset, nowMs, awaitsCommit);
     this.#tail.push(baseOffset, nextOffset, records);
     // Recovery cannot detect a corrupt epoch in a batch until the checkpoint is current. `onFailure` reports a failure.
     if (this.leaderEpochs.isDirty && !this.config['flush.before.ack']) this.flush().catch(() => {});
     return { baseOffset, lastOffset: nextOffset - 1, logAppendTimeMs: isLogAppendTime ? nowMs : -1 };
+  }
+
+  /**
+   * Returns true if the commit of an append of this size would wait for a pause of the journal. `append` is then called
+   * at the end of the pause, so that the caller can combine the appends that arrive until then.
+   */
+  gather(bytes: number, append: () => void): boolean {
+    return this.config['flush.before.ack'] && this.#journal.gather(bytes, append);
   }
 
   /**
@@ -510,16 +515,15 @@ export class PartitionLog {
   /** A follower does not cache its batches, so that their buffer can be reused as soon as they are written. */
   #appendAsFollower(records: Uint8Array, nextOffset: number, awaitsCommit: boolean, isReplay: boolean): void {
     this.#tail.clear();
-    this.#append(records, nextOffset, awaitsCommit, isReplay);
+    this.#append(records, nextOffset, this.#options.clock.wallMs(), awaitsCommit, isReplay);
   }
 
-  #append(records: Uint8Array, nextOffset: number, awaitsCommit: boolean, isReplay = false): void {
+  #append(records: Uint8Array, nextOffset: number, nowMs: number, awaitsCommit: boolean, isReplay = false): void {
     assert(!this.lifecycle.isTruncating, 'no append during a truncation');
     this.#health.assertWritable();
     const baseOffset = this.#bounds.logEndOffset;
     try {
       this.#journal.epochMarked(this.leaderEpochs.beforeAppend());
-      const nowMs = (): number => this.#options.clock.wallMs();
       const config = this.#options.memory?.rollingOf(this.config, this.#segments.count) ?? this.config;
       const spills = this.#aborted.spillFrom(this.#options.memory?.activeAbortsMax);
       if (spills || mustRoll(this.#segments.active, records, nextOffset, config, nowMs))
@@ -532,9 +536,9 @@ export class PartitionLog {
     }
     const { active } = this.#segments;
     active.addBatches(records);
-    assert(active.nextOffset === nextOffset, `the segment ends at ${active.nextOffset}, not ${nextOffset} (L1)`);
+    assert(active.nextOffset === nextOffset, 'the segment ends where the appended batches end (L1)');
     this.#bounds.logEndOffset = nextOffset;
-    this.#aborted.add(this.producers.appended(records, this.#options.clock.wallMs(), isReplay));
+    this.#aborted.add(this.producers.appended(records, nowMs, isReplay));
     this.#journal.appended(records, this.config['flush.before.ack']);
   }
 

@@ -1,6 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { assert, type Clock, type TurnEnd, unreachable } from '@naru/runtime';
-import type { LatencyMeter } from '../log/directories/latency-meter.ts';
+import { assert, type Clock, unreachable } from '@naru/runtime';
 import type { PartitionLog } from '../log/partition-log.ts';
 import * as change from '../metadata/partition-change.ts';
 import type { PartitionState } from '../metadata/partition-state.ts';
@@ -14,7 +13,7 @@ import { type Effect, type FollowedLeader, PartitionStateMachine } from './core/
 import { FollowerLogStarts } from './follower-log-starts.ts';
 import type { HighWatermarkHold } from './high-watermark-hold.ts';
 import { writeState } from './isr-change.ts';
-import { LogSync } from './log-sync.ts';
+import type { LogSyncs, SyncedReplica } from './log-syncs.ts';
 import { LogView } from './log-view.ts';
 import type { FollowerRequest } from './partition-outcomes.ts';
 import { Watchers } from './watchers.ts';
@@ -29,12 +28,10 @@ export interface LocalReplicaOptions {
   readonly rules: ReplicationRules;
   readonly registrations: Registrations;
   readonly clock: Clock;
-  readonly turnEnd: TurnEnd;
+  readonly syncs: LogSyncs;
   readonly isrWriter: IsrWriter;
   readonly logger: Logger;
   readonly traffic: ReplicaTraffic;
-  /** Measures the syncs in the data directory of a log. */
-  readonly meterOf?: (log: PartitionLog) => LatencyMeter | undefined;
   readonly hold?: HighWatermarkHold;
   /** Called on a follower when its flushed offset or log start offset has increased. */
   readonly onFollowerProgress: () => void;
@@ -72,7 +69,7 @@ interface LeaderView extends Pick<LeaderState, 'leadership' | 'minInSync' | 'isA
  * A tick that finds nothing to wait for makes the replica *dormant*. A dormant replica needs no ticks, and fetch
  * sessions skip it. Every event wakes it before the event is applied.
  */
-export class LocalReplica {
+export class LocalReplica implements SyncedReplica {
   /** Notified when consumers can read more records, or can no longer read from this replica. */
   readonly highWatermarkWatchers = new Watchers();
   /** Notified when followers can fetch more records, or can no longer fetch from this replica. */
@@ -86,13 +83,13 @@ export class LocalReplica {
   readonly logView: LogView;
   /** The fields that identify this replica in log messages. */
   readonly label: { readonly topic: string; readonly partition: number };
+  isSyncRequested = false;
   readonly #options: LocalReplicaOptions;
   readonly #log: PartitionLog;
   readonly #machine: PartitionStateMachine;
   /** Empty unless this replica leads or has just led. Every entry waits for an offset above the high watermark. */
   readonly #acks = new AckQueue();
   #successorDueMs = 0;
-  readonly #sync: LogSync;
   #rules: ReplicationRules;
   /** On a leader, the latest partition state. An ISR change keeps its other fields, such as the controller epoch. */
   #committed: { readonly state: PartitionState; readonly version: number } | undefined;
@@ -126,20 +123,12 @@ export class LocalReplica {
     const isHeld = (): boolean => options.hold?.defers(this) ?? false;
     this.#machine = new PartitionStateMachine(restored, options.rules, options.registrations, isHeld);
     this.logView = new LogView(log, this.#machine);
-    this.#sync = new LogSync({
-      log,
-      turnEnd: options.turnEnd,
-      clock: options.clock,
-      meterOf: options.meterOf,
-      isNeeded: () => this.needsSync,
-      onFlushed: () => this.#flushed(),
-      onRefused: () => {
-        this.#flushed();
-        this.refusedSyncWatchers.wakeAll();
-      },
-    });
     log.onStartAdvanced(() => this.#wake());
     options.onWake?.(this);
+  }
+
+  get log(): PartitionLog {
+    return this.#log;
   }
 
   get isDormant(): boolean {
@@ -198,7 +187,7 @@ export class LocalReplica {
       ),
     );
     this.#inSyncCount = leadership.state.isr.length;
-    this.#sync.request();
+    this.#options.syncs.request(this);
     this.#options.logger.info(
       { ...this.label, leaderEpoch: this.#machine.leaderEpoch, epochStartOffset },
       'became leader',
@@ -212,7 +201,7 @@ export class LocalReplica {
     // The high watermark of a follower covers only committed records, so it acknowledges them as that of a leader does.
     this.#failWaiters('leadership-lost', ({ waiter }) => waiter.awaitsSuccessor === true);
     this.#machine.follow(followed);
-    this.#sync.request();
+    this.#options.syncs.request(this);
     this.#options.logger.info({ ...this.label, ...followed }, 'became follower');
   }
 
@@ -255,7 +244,7 @@ export class LocalReplica {
     this.#wake();
     this.#rules = rules;
     this.#apply(this.#machine.rulesChanged(this.#rules, this.#options.clock.monotonicMs()));
-    this.#sync.request();
+    this.#options.syncs.request(this);
   }
 
   /** See `PartitionLog.acceptSegments`. */
@@ -263,7 +252,7 @@ export class LocalReplica {
     if (this.#log.unprovenFrom === undefined) return;
     this.#wake();
     this.#log.acceptSegments().catch(() => {});
-    this.#sync.request();
+    this.#options.syncs.request(this);
   }
 
   holdEnded(): void {
@@ -281,7 +270,7 @@ export class LocalReplica {
     // memory.
     this.#log.committed.lastStableOffset(this.#machine.highWatermark);
     // Retries a sync that failed because the disk was full.
-    this.#sync.request();
+    this.#options.syncs.request(this);
     const nowMs = this.#options.clock.monotonicMs();
     this.#apply(this.#machine.tick(nowMs));
     if (this.awaitsSuccessor && nowMs >= this.#successorDueMs) this.#acks.failAll('leadership-lost');
@@ -315,7 +304,7 @@ export class LocalReplica {
     this.#wake();
     this.#apply(this.#machine.appended(this.#log.logEndOffset, this.#log.writtenOffset));
     this.logEndWatchers.wakeAll();
-    this.#sync.request();
+    this.#options.syncs.request(this);
   }
 
   /**
@@ -349,7 +338,7 @@ export class LocalReplica {
   appendedAsFollower(): void {
     this.#wake();
     this.#apply(this.#machine.appended(this.#log.logEndOffset, this.#log.writtenOffset));
-    this.#sync.request();
+    this.#options.syncs.request(this);
   }
 
   leaderResponded(highWatermark: number): void {
@@ -380,12 +369,13 @@ export class LocalReplica {
     if (this.#machine.role === 'follower') this.#options.onFollowerProgress();
   }
 
-  #flushed(): void {
+  synced(isRefused: boolean): void {
     this.#wake();
     const synced = this.#log.flushedOffset - this.#machine.flushedOffset;
     if (synced > 0) this.#options.traffic.syncedRecords.observe(synced);
     this.#apply(this.#machine.flushed(this.#log.flushedOffset, this.#log.writtenOffset));
     if (this.#machine.role === 'follower') this.#options.onFollowerProgress();
+    if (isRefused) this.refusedSyncWatchers.wakeAll();
   }
 
   #apply(effects: readonly Effect[]): void {

@@ -47,8 +47,6 @@ const backoffMinMs = 20;
  * much shorter limit, the timer would cost as much as the message that is saved.
  */
 const syncWaitMaxMs = 100;
-/** No fetch waits for a slower sync, because records that arrive meanwhile would miss the next one. */
-const awaitedSyncMsMax = 20;
 /** The leader may propose an ISR change for each partition that a request adds to its session, all in one turn. */
 const additionsPerRequestMax = 200;
 
@@ -269,8 +267,7 @@ export class ReplicaFetcher {
     const nowMs = this.#options.clock.monotonicMs();
     this.#contactAtMs = nowMs;
     if (startsSync) this.#syncStartedAtMs = nowMs;
-    if (startsSync && this.#syncMs < Math.min(nowMs - this.#fetchedAtMs, awaitedSyncMsMax))
-      this.#retryAt(nowMs + syncWaitMaxMs);
+    if (startsSync && this.#syncMs < nowMs - this.#fetchedAtMs) this.#retryAt(nowMs + syncWaitMaxMs);
     else this.#sendChanges();
   }
 

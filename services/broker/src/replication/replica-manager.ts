@@ -36,6 +36,7 @@ import { writeState } from './isr-change.ts';
 import { LeadershipWait } from './leadership-wait.ts';
 import type { LocalReplica } from './local-replica.ts';
 import type { LogIdentity, LogStore } from './log-store.ts';
+import { LogSyncs, type LogSyncsOptions } from './log-syncs.ts';
 import type { Partition, PartitionOptions } from './partition.ts';
 import type { RemovalGate } from './removal/removal-gate.ts';
 import type { ReplicaSource } from './replica-fetch-server.ts';
@@ -57,7 +58,7 @@ export interface ReplicaManagerOptions {
   readonly isrWriter: IsrWriter;
   readonly gate: RemovalGate;
   readonly remote: RemoteReader;
-  readonly meterOf: NonNullable<PartitionOptions['meterOf']>;
+  readonly meterOf: NonNullable<LogSyncsOptions['meterOf']>;
   readonly logger: Logger;
   /** `replica.lag.time.max.ms`. */
   readonly lagTimeMaxMs: number;
@@ -90,6 +91,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
   readonly highWatermarks: HighWatermarkHold;
   readonly traffic = new ReplicaTraffic();
   readonly #options: ReplicaManagerOptions;
+  readonly #syncs: LogSyncs;
   readonly #byTopicId = new Map<string, Map<number, HostedPartition>>();
   /** For each partition directory, the latest replica that is still leaving it because its topic is gone. */
   readonly #vacating = new Map<string, HostedPartition>();
@@ -122,6 +124,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
 
   constructor(options: ReplicaManagerOptions) {
     this.#options = options;
+    this.#syncs = new LogSyncs(options);
     this.leadership = new LeadershipWait(this, options.deadlines);
     this.highWatermarks = new HighWatermarkHold(options.timers);
     this.#tickLater();
@@ -363,7 +366,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
   }
 
   #partitionOptions(identity: LogIdentity, config: LogConfig): Omit<PartitionOptions, 'log' | 'highWatermark'> {
-    const { clock, turnEnd, isrWriter, gate, logger, lagTimeMaxMs } = this.#options;
+    const { clock, isrWriter, gate, logger, lagTimeMaxMs } = this.#options;
     return {
       rules: {
         minInSyncReplicas: this.#minInSyncOf(identity, config),
@@ -372,13 +375,12 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       },
       registrations: this.#admissibleFor(identity),
       clock,
-      turnEnd,
+      syncs: this.#syncs,
       isrWriter,
       gate,
       logger,
       traffic: this.traffic,
       remote: this.#options.remote,
-      meterOf: this.#options.meterOf,
       hold: this.highWatermarks,
       onWake: this.#onWake,
       onFollowerProgress: this.#onFollowerProgress,

@@ -60,7 +60,7 @@ interface RequestStart {
 
 /** Work for a request after its handler had returned, in monotonic milliseconds. */
 export interface LaterWork {
-  /** The time at which the work began, or began to wait for the work of other requests. */
+  /** The time at which the work began, which may have been for other requests. */
   readonly fromMs: number;
   readonly endMs: number;
   /** This request's share of the time for which the event loop was busy. */

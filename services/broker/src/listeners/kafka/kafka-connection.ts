@@ -16,6 +16,7 @@ import {
   releaseAll,
   releaseBytes,
   retainAll,
+  soon,
 } from '@naru/runtime';
 import { apiVersionsKey, unsupportedApiVersions } from '../../requests/kafka/api-versions.ts';
 import { withExpectedErrors } from '../../requests/kafka/expected-errors.ts';
@@ -496,7 +497,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
   #flushSoon(): void {
     if (this.#isFlushing) return;
     this.#isFlushing = true;
-    queueMicrotask(() => {
+    soon(() => {
       this.#isFlushing = false;
       this.#flush();
     });

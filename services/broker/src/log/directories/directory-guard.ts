@@ -193,15 +193,22 @@ export class DirectoryGuard implements BudgetedDisk {
   }
 
   /** `bytes` is the amount of data that the sync of a file has to write. */
-  async sync(work: () => Promise<void>, bytes?: number): Promise<void> {
+  sync(work: () => Promise<void>, bytes?: number): Promise<void> {
     const { clock, syncMs } = this.#options;
     const startedMs = clock.monotonicMs();
     const allowedMs = (bytes ?? 0) / slowDiskBytesPerMs;
     this.monitor.syncs.started();
-    await this.run(work, 'sync', allowedMs).finally(() => this.monitor.syncs.ended(clock.monotonicMs() - startedMs));
-    const durationMs = clock.monotonicMs() - startedMs;
-    this.monitor.lastSync = { durationMs, overdueMs: durationMs - allowedMs };
-    if (bytes !== undefined) syncMs.observe(durationMs);
+    const synced = this.run(work, 'sync', allowedMs);
+    synced.then(
+      () => {
+        const durationMs = clock.monotonicMs() - startedMs;
+        this.monitor.syncs.ended(durationMs);
+        this.monitor.lastSync = { durationMs, overdueMs: durationMs - allowedMs };
+        if (bytes !== undefined) syncMs.observe(durationMs);
+      },
+      () => this.monitor.syncs.ended(clock.monotonicMs() - startedMs),
+    );
+    return synced;
   }
 
   async read(work: () => Promise<Uint8Array>, length: number, path: string): Promise<Uint8Array> {

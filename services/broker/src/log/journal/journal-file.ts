@@ -82,10 +82,6 @@ export class JournalFile {
     return this.#usedBytes / this.#capacityBytes;
   }
 
-  get isDirty(): boolean {
-    return this.#syncedBytes < this.#usedBytes;
-  }
-
   hasRoomFor(frame: FrameBuilder): boolean {
     return this.#usedBytes + frame.sizeBytes <= this.#capacityBytes;
   }
@@ -100,10 +96,13 @@ export class JournalFile {
     this.#usedBytes = end;
   }
 
-  async sync(): Promise<void> {
+  /** Returns undefined if all frames are durable. */
+  sync(): Promise<void> | undefined {
     const usedBytes = this.#usedBytes;
-    await this.#file.sync();
-    this.#syncedBytes = Math.max(this.#syncedBytes, usedBytes);
+    if (this.#syncedBytes === usedBytes) return undefined;
+    return this.#file.sync().then(() => {
+      this.#syncedBytes = Math.max(this.#syncedBytes, usedBytes);
+    });
   }
 
   /** An error is irrelevant, because nothing depends on writes that were not synced. */

@@ -7,12 +7,6 @@ import type { Journal } from './journal.ts';
 import { anchorAt, anchorBytes, anchorOf, epochBytes } from './journal-format.ts';
 import { JournalLease, leaseMarkOf } from './journal-lease.ts';
 
-/**
- * The share of its expected commit size that a log keeps after a smaller commit. The commits of a busy log vary in
- * size. A log that alternates between the journal and its own syncs pays for both.
- */
-const expectationKept = 0.9;
-
 export interface JournalLinkOptions {
   readonly disk: Disk;
   readonly directory: string;
@@ -32,7 +26,7 @@ export class JournalLink {
   /** A log without commits needs no lease. */
   #wantsLease = false;
   #uncommittedBytes = 0;
-  /** Predicts the size of the next commit, whose first appends may be small. */
+  /** The size of the last commit predicts that of the next one, whose first appends may be small. */
   #expectedBytes = 0;
   /** Identifies the last batch that was appended. A truncation makes it obsolete. */
   #anchor: { position: number; truncations: number; readonly bytes: Uint8Array } | undefined;
@@ -90,6 +84,11 @@ export class JournalLink {
     return Math.max(this.#uncommittedBytes + bytes, this.#expectedBytes) >= journal.bypass.thresholdBytes;
   }
 
+  /** See `PartitionLog.gather`. */
+  gather(bytes: number, append: () => void): boolean {
+    return !this.isBypassedBy(bytes) && this.#held?.journal.gather(append) === true;
+  }
+
   /** Called after every append. `willCommit` is false if acknowledgements do not wait for the disk. */
   appended(records: Uint8Array, willCommit: boolean): void {
     const position = this.#parts.segments.active.sizeBytes - records.length;
@@ -115,7 +114,7 @@ export class JournalLink {
 
   /** See `PartitionLog.commit`. */
   commit(): Promise<void> {
-    this.#expectedBytes = Math.max(this.#uncommittedBytes, expectationKept * this.#expectedBytes);
+    this.#expectedBytes = this.#uncommittedBytes;
     this.#uncommittedBytes = 0;
     this.#wantsLease = this.#held === undefined;
     if (this.#held !== undefined) {

@@ -67,9 +67,9 @@ export class JournalSpace {
   }
 
   /** Makes all frames durable. */
-  sync(): Promise<unknown> {
-    const dirty = [this.#previous, this.#current].filter((half) => half?.file.isDirty);
-    return Promise.all(dirty.map((half) => half?.file.sync()));
+  sync(): Promise<unknown> | undefined {
+    const [previous, current] = [this.#previous?.file.sync(), this.#current?.file.sync()];
+    return previous === undefined ? current : Promise.all([previous, current]);
   }
 
   /** Continues in the spare file, if there is one and the current file was used. */

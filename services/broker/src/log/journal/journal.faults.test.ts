@@ -17,6 +17,8 @@ interface Model {
 
 async function changeLog(world: JournalWorld, log: PartitionLog, model: Model, random: SeededRandom): Promise<void> {
   const { timers } = world.node.runtime;
+  // As for a replica, no commit helps before this call.
+  if (log.unprovenFrom !== undefined) await log.acceptSegments();
   await log.assignEpoch(log.latestEpoch + 1, log.logEndOffset);
   for (;;) {
     if (random.chance(0.03)) {

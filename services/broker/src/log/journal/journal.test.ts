@@ -62,11 +62,11 @@ describe('row 76: a committed record survives a power failure', () => {
     await expectSurvives(world, log);
   });
 
-  test('a log whose commits vary in size syncs itself, and returns to the journal when they stay small', async () => {
+  test('a log with large commits syncs itself, and returns to the journal after a small one', async () => {
     const { world, journal, log } = await started();
-    for (const valueBytes of [30_000, 10, 10, 10, 30_000]) await world.write(log, batch(1, { valueBytes }));
+    for (const valueBytes of [30_000, 30_000, 10]) await world.write(log, batch(1, { valueBytes }));
     expect(journal.counts.writtenBytes).toBe(0);
-    for (let i = 0; i < 10; i++) await world.write(log);
+    await world.write(log);
     expect(journal.counts.writtenBytes).toBeGreaterThan(0);
     await expectSurvives(world, log);
   });
@@ -310,21 +310,26 @@ describe('a journal', () => {
   });
 
   test.each([
-    ['a', 10],
-    ['abcd', 6],
-  ])('makes ten appends to the logs %j, 1 ms apart, durable in %i rounds', async (names, rounds) => {
-    const { world, journal, disk } = await started();
-    const logs: PartitionLog[] = [];
-    for (const letter of names) logs.push(await world.leasedLog(letter));
-    disk.times = { ...disk.times, sync: disk.times.operation };
-    for (let i = 0; i < 10; i++) {
-      for (const log of logs) append(log);
-      for (const log of logs) void commit(log);
-      await world.simulation.runFor(1.01);
-    }
-    await world.complete(Promise.all(logs.map(commit)));
-    expect(journal.counts.writtenBytes / blockBytes).toBe(rounds);
-  });
+    ['a', 0.9, 10],
+    ['abcd', 0.2, 10],
+    ['abcd', 0.9, 7],
+    ['abcd', 1.5, 6],
+  ])(
+    'makes ten appends to the logs %j, 1 ms apart, durable with syncs of %d ms in %i rounds',
+    async (names, ms, rounds) => {
+      const { world, journal, disk } = await started();
+      const logs: PartitionLog[] = [];
+      for (const letter of names) logs.push(await world.leasedLog(letter));
+      disk.times = { ...disk.times, sync: { minMs: ms, meanMs: ms } };
+      for (let i = 0; i < 10; i++) {
+        for (const log of logs) append(log);
+        for (const log of logs) void commit(log);
+        await world.simulation.runFor(1.01);
+      }
+      await world.complete(Promise.all(logs.map(commit)));
+      expect(journal.counts.writtenBytes / blockBytes).toBe(rounds);
+    },
+  );
 
   test('leaves no file after a clean shutdown', async () => {
     const { world, log, disk } = await started();

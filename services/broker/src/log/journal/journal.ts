@@ -1,5 +1,4 @@
-import { assert, type Clock, sleep, type Timers } from '@naru/runtime';
-import { GroupCommit } from '../group-commit.ts';
+import { assert, type Clock, soon, type Timer, type Timers } from '@naru/runtime';
 import { BypassRule } from './bypass-rule.ts';
 import { type Anchor, FrameBuilder, leaseIdBytes } from './journal-format.ts';
 import type { JournalLease } from './journal-lease.ts';
@@ -12,11 +11,12 @@ import { OverlapRule } from './overlap-rule.ts';
  */
 const unsyncedBytesMean = 262_144;
 /**
- * After a round with this many logs, the next round starts no earlier than `busyIntervalMs` after it. On a fast disk,
- * every request would otherwise get a sync of its own. A client that waits for single writes is not delayed.
+ * A round with this many logs begins a *pause* of twice the time of a sync, and at most `busyIntervalMs`, in which no
+ * other round starts. On a fast disk, every request would otherwise get a sync of its own. A client that waits for
+ * single writes is not delayed.
  */
 const busyLogsMin = 4;
-const busyIntervalMs = 2;
+const busyIntervalMs = 2.2;
 
 const noBytes = new Uint8Array(0);
 
@@ -37,6 +37,8 @@ export interface JournalCounts {
 class Round {
   /** The offsets that the round makes durable. */
   readonly targets = new Map<JournalLease, number>();
+  /** Set when the next round need not wait for the end of this one. */
+  mayBeOverlapped = false;
   end!: () => void;
   readonly ended: Promise<void> = new Promise((resolve) => {
     this.end = resolve;
@@ -55,11 +57,6 @@ export class Journal {
   readonly counts: JournalCounts = { writtenBytes: 0, overflows: 0 };
   readonly #options: JournalOptions;
   readonly #space: JournalSpace;
-  readonly #rounds = new GroupCommit(
-    () => this.#round(),
-    // Even without a pause, the round waits for the other logs of this turn.
-    (round) => Promise.resolve(this.#pause()).then(round),
-  );
   readonly #frame = new FrameBuilder();
   /** The logs that have entries in `#frame`, or wait for the next round. */
   #joined = new Set<JournalLease>();
@@ -67,6 +64,12 @@ export class Journal {
   /** The rounds in progress, which end in this order. There are at most two. */
   readonly #running: Round[] = [];
   #next = new Round();
+  #nextState: 'unwanted' | 'wanted' | 'starting' = 'unwanted';
+  #pause: Timer | undefined;
+  /** See `gather`. */
+  #gathered: (() => void) | undefined;
+  /** The duration of the last sync. */
+  #syncMs = 0;
   #mayOverlap = false;
   #notBeforeMs = 0;
   #isReclaiming = false;
@@ -114,6 +117,18 @@ export class Journal {
     if (this.#mayOverlap) void this.flush();
   }
 
+  /**
+   * During a pause, calls `append` when the pause ends, in time for the next round. Otherwise returns false. All
+   * callers must pass the same function.
+   */
+  gather(append: () => void): boolean {
+    if (this.#options.clock.monotonicMs() >= this.#notBeforeMs) return false;
+    if (this.#gathered !== undefined) return true;
+    this.#gathered = append;
+    this.#startIfDue();
+    return true;
+  }
+
   /** Resolves after the next round that can advance the flushed offset of the log. Never rejects. */
   commit(lease: JournalLease): Promise<void> {
     for (const { targets, ended } of this.#running) if (targets.has(lease)) return ended;
@@ -124,7 +139,8 @@ export class Journal {
 
   /** Resolves after a round that has all earlier entries. Never rejects. */
   flush(): Promise<void> {
-    void this.#rounds.flush();
+    if (this.#nextState === 'unwanted') this.#nextState = 'wanted';
+    this.#startIfDue();
     return this.#next.ended;
   }
 
@@ -164,28 +180,53 @@ export class Journal {
     if (this.#state === 'running') this.#state = 'stopped';
   }
 
-  #pause(): Promise<void> | undefined {
-    const pauseMs = this.#notBeforeMs - this.#options.clock.monotonicMs();
-    return pauseMs > 0 ? sleep(this.#options.timers, pauseMs) : undefined;
+  /** A timer counts whole milliseconds, so a commit or the end of a sync is often the first to see a pause end. */
+  #startIfDue(): void {
+    const { clock, timers } = this.#options;
+    const running = this.#running;
+    const isFree = running.length === 0 || (running.length === 1 && running[0]?.mayBeOverlapped === true);
+    const isDue = isFree && this.#nextState === 'wanted';
+    if (!isDue && this.#gathered === undefined) return;
+    const pauseMs = this.#notBeforeMs - clock.monotonicMs();
+    if (pauseMs > 0) {
+      this.#pause ??= timers.after(pauseMs, this.#endPause);
+      return;
+    }
+    this.#pause?.cancel();
+    this.#pause = undefined;
+    if (this.#gathered !== undefined) soon(this.#gathered);
+    this.#gathered = undefined;
+    if (!isDue) return;
+    this.#nextState = 'starting';
+    // The round waits for the other logs of this turn.
+    soon(this.#round);
   }
 
-  /** Resolves when the next round may start. */
-  #round(): Promise<void> {
+  readonly #endPause = (): void => {
+    this.#notBeforeMs = 0;
+    this.#startIfDue();
+  };
+
+  readonly #round = (): void => {
     const { clock, timers } = this.#options;
     const [round, previous, nowMs] = [this.#next, this.#running[0], clock.monotonicMs()];
     this.#next = new Round();
+    this.#nextState = 'unwanted';
     this.#writeFrame();
     for (const lease of this.#joined) if (lease.coversLog) round.targets.set(lease, lease.endOffset);
     // A long-lived collection that is cleared would allocate its new table in the old generation of the heap.
     this.#joined = new Set();
-    if (round.targets.size >= busyLogsMin) this.#notBeforeMs = nowMs + busyIntervalMs;
+    if (round.targets.size >= busyLogsMin) this.#notBeforeMs = nowMs + Math.min(busyIntervalMs, 2 * this.#syncMs);
     this.#running.push(round);
     void this.#sync(round, previous, nowMs);
     const delayMs = this.#overlap.delayMs(nowMs);
     this.#mayOverlap = delayMs !== undefined;
-    if (delayMs === undefined) return round.ended;
-    return Promise.race([round.ended, sleep(timers, delayMs).then(() => previous?.ended)]);
-  }
+    if (delayMs === undefined) return;
+    timers.after(delayMs, () => {
+      round.mayBeOverlapped = true;
+      this.#startIfDue();
+    });
+  };
 
   async #sync({ targets, end }: Round, previous: Round | undefined, startedMs: number): Promise<void> {
     let isSynced = false;
@@ -196,8 +237,9 @@ export class Journal {
         this.#writeBack(targets.keys());
         await synced;
         isSynced = true;
-        if (targets.size > 0)
-          this.#overlap.noteSync(startedMs, this.#options.clock.monotonicMs(), previous === undefined);
+        const endedMs = this.#options.clock.monotonicMs();
+        if (targets.size > 0) this.#overlap.noteSync(startedMs, endedMs, previous === undefined);
+        this.#syncMs = endedMs - startedMs;
       }
     } catch (error) {
       this.#fail(error);
@@ -209,6 +251,7 @@ export class Journal {
     }
     this.#running.shift();
     end();
+    this.#startIfDue();
   }
 
   #writeFrame(): void {

@@ -226,7 +226,7 @@ export function mustRoll(
   records: Uint8Array,
   nextOffset: number,
   config: LogConfig,
-  nowMs: () => number,
+  nowMs: number,
 ): boolean {
   if (nextOffset - active.baseOffset > relativeOffsetMax) return true;
   if (active.isEmpty) return false;
@@ -237,7 +237,7 @@ export function mustRoll(
   const ageMs = firstMs >= 0 ? readInt64(records, batchLayout.maxTimestamp) - firstMs : -1;
   // The age of the file is used if there is no timestamp, or if the first timestamp is later than the new timestamp and
   // may therefore be in the future.
-  return (ageMs >= 0 ? ageMs : nowMs() - active.createdMs) > segmentAgeMaxMs(config);
+  return (ageMs >= 0 ? ageMs : nowMs - active.createdMs) > segmentAgeMaxMs(config);
 }
 
 function isUnsynced(segment: Segment): boolean {

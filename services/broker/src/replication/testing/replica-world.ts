@@ -6,6 +6,7 @@ import { logStartOf } from '../../metadata/log-start.ts';
 import type { PartitionState } from '../../metadata/partition-state.ts';
 import { ReplicaTraffic } from '../../traffic/topic-traffic.ts';
 import type { Registrations } from '../core/leader-state.ts';
+import { LogSyncs } from '../log-syncs.ts';
 import { Partition, type PartitionOptions } from '../partition.ts';
 import { DeletedRecords } from '../removal/deleted-records.ts';
 import type { RemovalGate } from '../removal/removal-gate.ts';
@@ -40,6 +41,7 @@ export const permissiveGate = {
 export class ReplicaWorld extends LogWorld {
   readonly turnEnd = new TurnEnd(this.node.runtime.timers);
   readonly deadlines = new Deadlines(this.node.runtime.clock, this.node.runtime.timers);
+  readonly #syncs = new LogSyncs({ turnEnd: this.turnEnd, clock: this.node.runtime.clock });
   readonly partitions = new Map<number, Partition>();
   flushBeforeAck = true;
   onFollowerProgress: (partition: Partition) => void = () => {};
@@ -61,7 +63,7 @@ export class ReplicaWorld extends LogWorld {
       rules: { minInSyncReplicas: 1, lagTimeMaxMs: 10_000, flushBeforeAck: this.flushBeforeAck },
       registrations: epochOf,
       clock: this.node.runtime.clock,
-      turnEnd: this.turnEnd,
+      syncs: this.#syncs,
       isrWriter: { changeIsr: () => new Promise(() => {}) },
       gate: permissiveGate,
       remote: {

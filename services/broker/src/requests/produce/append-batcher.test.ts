@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { batch, readAll } from '../../log/testing/log-world.ts';
+import { batch, readAll, smallConfig } from '../../log/testing/log-world.ts';
 import { producerBatch } from '../../log/testing/producer-batches.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { AppendOutcome } from '../../replication/partition-outcomes.ts';
@@ -88,6 +88,69 @@ const piece: fc.Arbitrary<readonly Step[]> = fc.oneof(
   fc.array(fc.record({ producerId, epoch, kind, count }), { minLength: 1, maxLength: 30 }),
 );
 
+describe('while the journal pauses', () => {
+  /** The journal has just begun a round with four logs, and its syncs take 1 ms. */
+  async function paused() {
+    const world = new ReplicaWorld(1, { ...smallConfig, 'segment.bytes': 100_000_000 });
+    await world.start();
+    const partitions: Partition[] = [];
+    for (let i = 0; i < 4; i++) partitions.push(await world.replica(i));
+    for (const partition of partitions) await world.lead(partition, 5);
+    const { disk } = world.node;
+    disk.times = { ...disk.times, sync: { minMs: 1, meanMs: 1 } };
+    for (let round = 0; round < 4; round++) {
+      await world.simulation.runFor(50);
+      for (const partition of partitions) partition.append(batch(1), true);
+    }
+    await world.simulation.runFor(0.2);
+    const [partition] = partitions as [Partition];
+    const writes = vi.spyOn(partition.log, 'appendAsLeader');
+    const queued = newBatcher();
+    const offsets: number[] = [];
+    const add = async (request: Partial<Request> = {}) => {
+      const settle = (outcome: AppendOutcome) => offsets.push(outcome.kind === 'appended' ? outcome.baseOffset : -1);
+      queued.add(partition, { ...plain(), requiresAll: true, ...request, settle });
+      await world.simulation.runFor(0.3);
+    };
+    return { world, partition, writes, offsets, add };
+  }
+
+  test('appends with acks=all share one write, and the next round makes them durable', async () => {
+    const { world, partition, writes, offsets, add } = await paused();
+    for (let i = 0; i < 3; i++) await add();
+    expect(offsets).toEqual([]);
+    await world.simulation.runFor(2);
+    expect([offsets, writes.mock.calls.length, partition.log.flushedOffset]).toEqual([[4, 5, 6], 1, 7]);
+  });
+
+  test.each<[string, Partial<Request>]>([
+    ['with acks=1', { requiresAll: false }],
+    ['that bypasses the journal', { records: batch(1, { valueBytes: 100_000 }) }],
+  ])('an append %s does not wait, and does not overtake earlier ones', async (_, request) => {
+    const { offsets, add } = await paused();
+    await add();
+    await add(request);
+    expect(offsets).toEqual([4, 5]);
+  });
+
+  test('a sync that hangs does not prolong the wait', async () => {
+    const { world, offsets, add } = await paused();
+    const { disk } = world.node;
+    disk.times = { ...disk.times, sync: { minMs: 60_000, meanMs: 60_000 } };
+    for (let i = 0; i < 30; i++) await add();
+    await world.simulation.runFor(2.2);
+    expect(offsets).toHaveLength(30);
+  });
+
+  test('an append fails without a trace if its leader resigns', async () => {
+    const { world, partition, offsets, add } = await paused();
+    await add();
+    partition.replica.becomeIdle();
+    await world.simulation.runFor(2);
+    expect([offsets, partition.log.logEndOffset]).toEqual([[-1], 4]);
+  });
+});
+
 describe('appends that arrive together', () => {
   test('give the same results as separate appends: offsets, duplicates, rejections (KIP-98, L1)', async () => {
     await fc.assert(
@@ -139,7 +202,7 @@ describe('appends that arrive together', () => {
     for (let i = 0; i < 3; i++) queued.add(batching, { ...plain(), settle });
     nowMs = 101;
     await null;
-    expect(works).toEqual(Array(3).fill({ fromMs: 100, endMs: 107, busyMs: 2 }));
+    expect(works).toEqual(Array(3).fill({ fromMs: 101, endMs: 107, busyMs: 2 }));
   });
 
   test('of many bytes are spread over several turns, and later ones do not overtake them', async () => {

@@ -1,5 +1,5 @@
-import { readInt64 } from '@naru/record';
-import { joinBytes, releaseBytes } from '@naru/runtime';
+import { batchLayout, readInt64 } from '@naru/record';
+import { joinBytes, releaseBytes, soon } from '@naru/runtime';
 import type { Partition } from '../../replication/partition.ts';
 import type { AppendOutcome } from '../../replication/partition-outcomes.ts';
 import type { LaterWork } from '../../traffic/request-metrics.ts';
@@ -25,7 +25,8 @@ export interface Append {
 
 /**
  * Combines appends that arrive together, such as the pipelined requests of a client, so that small requests do not each
- * cost a write. The order of the appends is preserved.
+ * cost a write. While the journal pauses, appends with acks=all wait for its next round, so that they also share their
+ * messages to the followers. The order of the appends is preserved.
  *
  * A combined write has the same results as separate writes, because it happens only if each of its requests would be
  * appended on its own. Otherwise nothing is written, and each request is separately appended, reported as a duplicate
@@ -42,7 +43,7 @@ export class AppendBatcher {
   #queued = new Map<Partition, Append[]>();
   /** The appends that did not fit into this turn. */
   #rest = new Map<Partition, Append[]>();
-  #sinceMs = 0;
+  #isDue = false;
 
   constructor(nowMs: () => number, nextTurn: (run: () => void) => void) {
     this.#nowMs = nowMs;
@@ -55,9 +56,9 @@ export class AppendBatcher {
       earlier.push(append);
       return;
     }
-    if (this.#queued.size === 0) {
-      this.#sinceMs = this.#nowMs();
-      queueMicrotask(this.#run);
+    if (!this.#isDue && !(append.requiresAll && partition.log.gather(append.records.length, this.#run))) {
+      this.#isDue = true;
+      soon(this.#run);
     }
     const appends = this.#queued.get(partition);
     if (appends === undefined) this.#queued.set(partition, [append]);
@@ -66,22 +67,24 @@ export class AppendBatcher {
 
   readonly #run = (): void => {
     const queued = this.#queued;
+    this.#isDue = false;
+    if (queued.size === 0) return;
     this.#queued = new Map();
-    this.#append(queued, this.#sinceMs);
+    this.#append(queued);
   };
 
   readonly #runRest = (): void => {
     const rest = this.#rest;
     this.#rest = new Map();
-    this.#append(rest, this.#nowMs());
+    this.#append(rest);
   };
 
-  #append(queued: Map<Partition, Append[]>, sinceMs: number): void {
-    const stopwatch = new Stopwatch(this.#nowMs, sinceMs);
-    const endMs = this.#nowMs() + turnMsMax;
+  #append(queued: Map<Partition, Append[]>): void {
+    const stopwatch = new Stopwatch(this.#nowMs);
+    const endMs = stopwatch.lastMs + turnMsMax;
     let bytes = 0;
     for (const [partition, appends] of queued) {
-      if (bytes >= turnBytesMax || (bytes > 0 && this.#nowMs() >= endMs)) {
+      if (bytes >= turnBytesMax || stopwatch.lastMs >= endMs) {
         this.#postpone(partition, appends);
         continue;
       }
@@ -101,53 +104,53 @@ export class AppendBatcher {
   }
 }
 
-/** Splits the appends into runs that fit into one write. */
-function* runsOf(appends: readonly Append[], bytesMax: number): Generator<readonly Append[]> {
-  let from = 0;
+/** Splits the appends into runs that fit into one write. The log checks the batches of one producer at a time. */
+function runsOf(appends: readonly Append[], bytesMax: number): Append[][] {
+  const runs: Append[][] = [];
   let bytes = 0;
-  for (const [i, { records }] of appends.entries()) {
-    if (i > from && bytes + records.length > bytesMax) {
-      yield appends.slice(from, i);
-      from = i;
-      bytes = 0;
+  let lastProducerId: number | undefined;
+  for (const append of appends) {
+    const producerId = readInt64(append.records, batchLayout.producerId);
+    bytes += append.records.length;
+    if (producerId === lastProducerId && bytes <= bytesMax) runs.at(-1)?.push(append);
+    else {
+      runs.push([append]);
+      bytes = append.records.length;
     }
-    bytes += records.length;
+    lastProducerId = producerId;
   }
-  yield from === 0 ? appends : appends.slice(from);
+  return runs;
 }
 
 /** Measures the time that appends take. */
 class Stopwatch {
+  /** The end of the last append, or the start of the first one. */
+  lastMs: number;
   readonly #nowMs: () => number;
   readonly #sinceMs: number;
-  #startedMs = 0;
 
-  constructor(nowMs: () => number, sinceMs: number) {
+  constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
-    this.#sinceMs = sinceMs;
+    this.#sinceMs = nowMs();
+    this.lastMs = this.#sinceMs;
   }
 
-  start(): void {
-    this.#startedMs = this.#nowMs();
-  }
-
-  /** The work for each of `count` requests since the start. */
+  /** The work for each of `count` requests since the previous append. */
   stop(count: number): LaterWork {
-    const endMs = this.#nowMs();
-    return { fromMs: this.#sinceMs, endMs, busyMs: (endMs - this.#startedMs) / count };
+    const startedMs = this.lastMs;
+    this.lastMs = this.#nowMs();
+    return { fromMs: this.#sinceMs, endMs: this.lastMs, busyMs: (this.lastMs - startedMs) / count };
   }
 }
 
 function appendRun(partition: Partition, run: readonly Append[], stopwatch: Stopwatch): void {
   if (run.length > 1) {
-    stopwatch.start();
     const records = joinBytes(run.map((append) => append.records));
     const isAppended = appendTogether(partition, run, records, stopwatch);
     releaseBytes(records);
     if (isAppended) return;
   }
   for (const append of run) {
-    stopwatch.start();
     const outcome = partition.append(append.records, append.requiresAll);
     append.settle(outcome, partition, stopwatch.stop(1));
   }

@@ -1,4 +1,5 @@
 import type { broker } from '@naru/rpc';
+import type { Lookup } from '../../replication/replica-lookup.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 
 /**
@@ -20,12 +21,13 @@ export class LeadershipQueue {
     this.#replicas = replicas;
   }
 
-  shouldWait({ topic, partition, topicId, records }: broker.PartitionRecords, expectsNoResponse: boolean): boolean {
+  shouldWait(
+    { topic, partition, records }: broker.PartitionRecords,
+    found: Lookup,
+    expectsNoResponse: boolean,
+  ): boolean {
     const { leadership } = this.#replicas;
-    if (leadership.isIdle) {
-      const found = this.#replicas.find(topic, topicId, partition);
-      if (found.kind === 'partition' && found.partition.isLeader) return false;
-    }
+    if (leadership.isIdle && found.kind === 'partition' && found.partition.isLeader) return false;
     return this.#bytes + records.length <= waitingBytesMax && leadership.isDue(topic, partition, expectsNoResponse);
   }
 

@@ -19,7 +19,8 @@ export class PendingProduce implements Expiring {
   readonly #deadlines: Deadlines;
   readonly #done: Produced;
   readonly #results: broker.PartitionAppended[] = [];
-  readonly #waiting = new Set<broker.PartitionAppended>();
+  readonly #acks: PartitionAck[] = [];
+  #waitingCount = 0;
   /** Retained until every partition has its result. */
   #records: readonly Uint8Array[];
   #slot: number | undefined;
@@ -66,8 +67,10 @@ export class PendingProduce implements Expiring {
     result: broker.PartitionAppended,
     isIdempotent: boolean,
   ): void {
-    this.#waiting.add(result);
-    partition.awaitReplication(endOffset, new PartitionAck(this, result, !isIdempotent));
+    const ack = new PartitionAck(this, result, !isIdempotent);
+    this.#acks.push(ack);
+    this.#waitingCount++;
+    partition.awaitReplication(endOffset, ack);
   }
 
   /** Called when all partitions have reserved their positions. */
@@ -81,20 +84,18 @@ export class PendingProduce implements Expiring {
     if (this.#openCount > 0) return;
     releaseAll(this.#records);
     this.#records = [];
-    if (this.#waiting.size === 0) this.#finish();
+    if (this.#waitingCount === 0) this.#finish();
     else this.#slot = this.#deadlines.set(this, Math.max(0, this.#timeoutMs));
   }
 
-  acknowledged(result: broker.PartitionAppended, outcome: AckOutcome): void {
-    if (!this.#waiting.delete(result)) return;
-    if (outcome !== 'replicated') this.#fail(result, ackCodeOf[outcome]);
-    if (this.#waiting.size === 0 && this.#openCount === 0) this.#finish();
+  /** Called once for each `awaitReplication`. */
+  waitEnded(result: broker.PartitionAppended, errorCode: number | undefined): void {
+    if (errorCode !== undefined) this.#fail(result, errorCode);
+    if (--this.#waitingCount === 0 && this.#openCount === 0) this.#finish();
   }
 
   expired(): void {
-    for (const result of this.#waiting) this.#fail(result, codeOf['timed-out']);
-    this.#waiting.clear();
-    this.#finish();
+    for (const ack of this.#acks) ack.end(codeOf['timed-out']);
   }
 
   #fail(result: broker.PartitionAppended, errorCode: number): void {
@@ -116,7 +117,7 @@ export class PendingProduce implements Expiring {
 
 class PartitionAck implements AckWaiter {
   readonly awaitsSuccessor: boolean;
-  readonly #pending: PendingProduce;
+  #pending: PendingProduce | undefined;
   readonly #result: broker.PartitionAppended;
 
   constructor(pending: PendingProduce, result: broker.PartitionAppended, awaitsSuccessor: boolean) {
@@ -126,7 +127,14 @@ class PartitionAck implements AckWaiter {
   }
 
   acknowledged(outcome: AckOutcome): void {
-    this.#pending.acknowledged(this.#result, outcome);
+    this.end(outcome === 'replicated' ? undefined : ackCodeOf[outcome]);
+  }
+
+  /** Only the first call counts, because the replicas may still acknowledge after the timeout. */
+  end(errorCode: number | undefined): void {
+    const pending = this.#pending;
+    this.#pending = undefined;
+    pending?.waitEnded(this.#result, errorCode);
   }
 }
 

@@ -115,7 +115,8 @@ export class PartitionProduce implements Append, TransactionalAppend, UnknownPro
     const { leadership, replicas, validations } = this.#services;
     const { expectsNoResponse } = this.#context;
     const { topic, topicId, partition } = this.#requested;
-    if (!this.#hasAwaitedLeadership && leadership.shouldWait(this.#requested, expectsNoResponse)) {
+    const found = replicas.find(topic, topicId, partition);
+    if (!this.#hasAwaitedLeadership && leadership.shouldWait(this.#requested, found, expectsNoResponse)) {
       this.#hasAwaitedLeadership = true;
       leadership.add(this.#requested, this, expectsNoResponse);
       return;
@@ -125,7 +126,6 @@ export class PartitionProduce implements Append, TransactionalAppend, UnknownPro
       this.fail('INVALID_TOPIC_EXCEPTION', `clients cannot produce to ${topic}`);
       return;
     }
-    const found = replicas.find(topic, topicId, partition);
     if (found.kind !== 'partition') this.#reject(found.kind);
     else if (!found.partition.isLeader) this.#reject('not-leader');
     else validations.add(found.partition, this.#validate(found.partition));
