@@ -54,6 +54,14 @@ export function bytesReadBy(pid: number): number {
   return Number(/^rchar: (\d+)/m.exec(read(pid, 'io'))?.[1]);
 }
 
+/** The system calls with which the processes have read and written files and connections. */
+export function readsAndWritesOf(pids: readonly number[]): number {
+  return sum(pids, (pid) => {
+    const [, reads, writes] = /^syscr: (\d+)\nsyscw: (\d+)/m.exec(read(pid, 'io')) ?? [];
+    return Number(reads) + Number(writes);
+  });
+}
+
 /** Counts files and connections. */
 export function openFilesOf(pid: number): number {
   try {

@@ -25,7 +25,7 @@ export class AwaitedLoad<Target = System> implements Pick<Load, 'pid' | 'sample'
   readonly #connect: Connect<Target>;
   #sample = emptySample();
   #failure: unknown;
-  #stop: (() => Promise<void>) | undefined;
+  #stop: (() => Promise<number>) | undefined;
 
   constructor(connect: Connect<Target>) {
     this.#connect = connect;
@@ -58,6 +58,7 @@ export class AwaitedLoad<Target = System> implements Pick<Load, 'pid' | 'sample'
       await this.sample();
       const stored = lengths.values().reduce((sum, length) => sum + length, 0);
       if (stored !== total) throw new Error(`${total} records were acknowledged, but ${stored} are stored`);
+      return total;
     };
     // A new partition may not be ready.
     for (const i of writers.keys()) for (let left = 100; !(await write(i)) && left > 0; left--) await delay(100);
@@ -74,8 +75,9 @@ export class AwaitedLoad<Target = System> implements Pick<Load, 'pid' | 'sample'
     return sample;
   }
 
-  async stop(): Promise<void> {
-    await this.#stop?.();
+  /** Returns the number of records since the start. */
+  async stop(): Promise<number> {
+    return (await this.#stop?.()) ?? 0;
   }
 }
 

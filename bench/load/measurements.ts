@@ -13,6 +13,7 @@ import {
   cpuSecondsOf,
   deviceWritesOf,
   mainThreadSecondsOf,
+  readsAndWritesOf,
   residentMebibytesOf,
 } from '../usage.ts';
 import { type Load, recordBytes, type Sample, type Workload, workloadOf } from './workloads.ts';
@@ -25,6 +26,8 @@ export const metrics = {
   cpuConsumed: ['CPU per consumed record', 'µs'],
   mainThread: ['main threads per record', 'µs'],
   mainThreadConsumed: ['main threads per consumed record', 'µs'],
+  calls: ['calls of JavaScript functions per record', 'calls'],
+  systemCalls: ['reads and writes per record', 'system calls'],
   compiler: ['JVM compilers', '% of CPU'],
   loadCompiler: ["the load's JVM compilers", '% of CPU'],
   p50: ['p50', 'ms'],
@@ -56,6 +59,7 @@ export async function observe(
     seconds: () => performance.now() / 1_000,
     cpu: () => cpuSecondsOf(system.pids),
     mainThread: () => mainThreadSecondsOf(system.brokerPids),
+    systemCalls: () => readsAndWritesOf(system.brokerPids),
     compiler: () => compilerSecondsOf(system.pids),
     loadCompiler: () => compilerSecondsOf([load.pid]),
     writes: () => deviceWritesOf(tmpdir()),
@@ -87,6 +91,8 @@ export async function observe(
     cpuConsumed: (1e6 * used('cpu')) / total('consumed'),
     mainThread: (1e6 * used('mainThread')) / total('acknowledged'),
     mainThreadConsumed: (1e6 * used('mainThread')) / total('consumed'),
+    calls: Number.NaN,
+    systemCalls: used('systemCalls') / total('acknowledged'),
     compiler: (100 * used('compiler')) / used('cpu'),
     loadCompiler: (100 * used('loadCompiler')) / used('cpu'),
     p50: latency(samples, 0.5),

@@ -80,6 +80,7 @@ const kinds = {
   'light-large': light(256),
   'awaited-1': awaited(1),
   'awaited-12': awaited(12),
+  'awaited-30': awaited(30),
   'awaited-96': awaited(96),
   lz4: { ...json, title: 'JSON with lz4 to a group', settings: { 'compression.type': 'lz4' } },
   zstd: { ...json, title: 'JSON with zstd to a group', settings: { 'compression.type': 'zstd' } },
@@ -150,5 +151,5 @@ export interface Load {
   start(system: System, topic: string, workload: Workload): Promise<void>;
   /** Returns what has happened since the previous call. Throws if a client has failed. */
   sample(): Promise<Sample>;
-  stop(): Promise<void>;
+  stop(): Promise<unknown>;
 }

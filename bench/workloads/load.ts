@@ -6,7 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Floor } from '../limits/floor.ts';
-import { AwaitedLoad, preparedWriters, sdkWriters } from '../load/awaited-load.ts';
+import { floorWriters, startSingleFloor } from '../limits/single-floor.ts';
+import { AwaitedLoad, type Connect, preparedWriters, sdkWriters } from '../load/awaited-load.ts';
+import { countCalls } from '../load/call-count.ts';
 import { JavaLoad } from '../load/java-load.ts';
 import { LightLoad } from '../load/light-load.ts';
 import { Driver, type Loads, type Metric, metrics, observe, type Result, warmUpNote } from '../load/measurements.ts';
@@ -29,7 +31,10 @@ const on = (systems: string, workloads: string): Table => ({ systems, workloads 
 export const comparisons = {
   load: on('naru,kafka', 'json-24,fan-out-24,transactions-24,replay-24,paced-100,write-100,many-full-100'),
   light: on('naru,kafka,kafka-synced,floor', 'light-small-100,light-medium-400,light-100,light-24'),
-  awaited: on('naru,kafka,nats,nats-synced', 'awaited-96-24,awaited-12-24,awaited-1-24,sdk-awaited-12-24'),
+  awaited: on(
+    'naru,kafka,nats,nats-synced,floor',
+    'awaited-96-24,awaited-30-24,awaited-12-24,awaited-1-24,sdk-awaited-12-24',
+  ),
   secured: on('naru+tls,kafka+tls', 'full-24,light-24,replay-24'),
   commits: on('naru,kafka', 'commits-3'),
   sustained: on('naru+tls,kafka+tls,naru+tls+backup', 'sustained-24'),
@@ -71,7 +76,7 @@ export interface LoadOptions {
 interface Column {
   readonly variant: Variant;
   readonly workloads: readonly Workload[];
-  readonly results: Map<string, Result[]>;
+  readonly results: Map<string, Partial<Result>[]>;
   syncMs?: number;
   warmUpSeconds?: number;
   isWarm?: boolean;
@@ -97,6 +102,7 @@ export async function benchLoad(table: Table, options: LoadOptions): Promise<Fig
   }
   const nats = columns.some(isNats) ? await natsVersion() : undefined;
   columns = columns.flatMap((each) => (isNats(each) ? natsColumn(each, nats) : each));
+  for (const column of columns) await addCallCounts(column, options).catch(reportFailure);
   await using running = new AsyncDisposableStack();
   const runners = new Map<Column, Runner>();
   // Kafka starts first, because its long warm-up also warms the client.
@@ -121,6 +127,14 @@ function loadsWith(java: JavaLoad | undefined): Loads {
   return { java, sdk: new SdkLoad(), light: new LightLoad(), ...writers };
 }
 
+/** Counting slows a broker down, so it needs a cluster of its own. */
+async function addCallCounts({ variant, workloads, results }: Column, options: LoadOptions): Promise<void> {
+  const counted = workloads.filter(({ client }) => client === 'prepared-writers');
+  if (counted.length === 0 || !['naru', 'baseline'].includes(variant.name)) return;
+  const counts = await countCalls(counted, options.scale, variant.name === 'baseline' ? options.baseline : undefined);
+  for (const [name, calls] of counts) results.set(name, [{ calls }]);
+}
+
 const isNats = ({ variant }: Column): boolean => variant.product === 'nats';
 
 /** No client of Kafka can load NATS. */
@@ -141,7 +155,10 @@ function columnsOf(table: Table, { systems, workloads, baseline, withKafka }: Lo
     .filter(({ product }) => withKafka || product !== 'kafka')
     .map((variant) => ({
       variant,
-      workloads: (workloads ?? table.workloads).split(',').map(workloadOf),
+      workloads: (workloads ?? table.workloads)
+        .split(',')
+        .map(workloadOf)
+        .filter(({ client }) => variant.product !== 'floor' || client !== 'sdk-writers'),
       results: new Map(),
     }));
 }
@@ -203,6 +220,10 @@ async function alternate(runners: readonly [Column, Runner][], workload: Workloa
 }
 
 async function measureFloor(workload: Workload, { scale }: LoadOptions): Promise<Result> {
+  if (workload.writers > 0) {
+    await using nodes = await startSingleFloor();
+    return await measureWriters(nodes, floorWriters, workload, scale);
+  }
   await using floor = await Floor.start(workload);
   return await observe({ pids: floor.pids, brokerPids: floor.pids }, floor, 3 * scale, workload.seconds * scale);
 }
@@ -210,10 +231,19 @@ async function measureFloor(workload: Workload, { scale }: LoadOptions): Promise
 /** NATS has no compiler to warm up, so each run has new servers. */
 async function measureNats({ settings }: Variant, workload: Workload, { scale }: LoadOptions): Promise<Result> {
   await using nats = await startNats(settings);
-  const load = new AwaitedLoad(natsWriters);
-  await load.start(nats, 'load', workload);
-  const observed = observe({ pids: nats.pids, brokerPids: nats.pids }, load, 3 * scale, workload.seconds * scale);
-  return { ...(await observed.finally(() => load.stop())), mainThread: Number.NaN };
+  return { ...(await measureWriters(nats, natsWriters, workload, scale)), mainThread: Number.NaN };
+}
+
+async function measureWriters<Target extends { readonly pids: readonly number[] }>(
+  target: Target,
+  connect: Connect<Target>,
+  workload: Workload,
+  scale: number,
+): Promise<Result> {
+  const load = new AwaitedLoad(connect);
+  await load.start(target, 'load', workload);
+  const { pids } = target;
+  return observe({ pids, brokerPids: pids }, load, 3 * scale, workload.seconds * scale).finally(() => load.stop());
 }
 
 function metricsOf({ kind, rate, consumers, groups, writers }: Workload): Metric[] {
@@ -228,7 +258,7 @@ function metricsOf({ kind, rate, consumers, groups, writers }: Workload): Metric
     'mainThread',
     'compiler',
   ];
-  if (writers > 0) return [...common, 'p50', 'p99', 'writes'];
+  if (writers > 0) return [...common, 'calls', 'systemCalls', 'p50', 'p99', 'writes'];
   if (kind === 'sustained') return [...common, 'p50', 'p99', 'worstWindowP99', 'memory', 'memoryGrowth'];
   return rate === 0 ? [...common, 'writes', 'memory'] : [...common, 'p50', 'p99'];
 }
