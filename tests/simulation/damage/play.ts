@@ -7,6 +7,7 @@ import {
   type Case,
   type CaseReport,
   dataDirectories,
+  epochFaults,
   orders,
   type Situation,
   volumeFaults,
@@ -73,7 +74,7 @@ export class DamageCases {
     }
     for (const path of [...image.keys()].filter((each) => each.endsWith('.log'))) {
       cases.push({ ...situation, order: 'first', damage: 'unreadable', path });
-      for (const order of orders) cases.push({ ...situation, order, damage: 'unchecked-epoch', path });
+      for (const damage of epochFaults) for (const order of orders) cases.push({ ...situation, order, damage, path });
     }
     return { cases, skipped };
   }
@@ -268,6 +269,7 @@ function damageVictim(machines: Machines, chosen: Case, backups: Backups): void 
     disk.spoilSector(chosen.path, disk.contentOf(chosen.path).length >> 1, 'fails');
   else if (chosen.damage === 'unmounted') disk.volume(chosen.path).unmount();
   else if (chosen.damage === 'unchecked-epoch') disk.restore(withUncheckedEpoch(disk.image(), chosen.path));
+  else if (chosen.damage === 'plausible-epoch') disk.restore(withUncheckedEpoch(disk.image(), chosen.path, 0));
   else {
     const image = disk.image();
     const target = targetsOn(image).find(({ name }) => name === chosen.path);

@@ -109,6 +109,26 @@ export const identityMutants: readonly Mutant[] = [
     ],
     ['keep-a-provisional-proof', 'replication/partition-follower.ts', 'this.#replica.acceptSegments();', ''],
   ]),
+  ...mutantsOf('row 66', 'tests/simulation/storage/corrupt-epochs.test.ts', [
+    [
+      'elect-an-unproven-epoch',
+      'log/recovery-survey.ts',
+      'if (unconfirmed !== undefined) this.#options.proofs.adoptEpoch(unconfirmed);',
+      '',
+    ],
+    [
+      'forget-an-unproven-epoch',
+      'log/files/file-proofs.ts',
+      'const isNeeded = file.endsWith(epochSuffix) ? Number(epoch) === provisionalEpoch : present.has(file);',
+      'const isNeeded = present.has(file);',
+    ],
+    [
+      'follow-with-an-unproven-epoch',
+      'replication/partition-follower.ts',
+      "if (this.#log.unprovenFrom !== undefined && !this.#log.hasUnprovenSegment) return 'unproven-epoch';",
+      '',
+    ],
+  ]),
   ...mutantsOf('row 99', 'tests/simulation/storage/differing-replicas.test.ts', [
     [
       'rejoin-without-a-comparison',

@@ -3,7 +3,16 @@ import { withUncheckedEpoch } from '../damage/file-damage.ts';
 import { electionStage, topic } from '../replication/election-stage.ts';
 import { replicaBytes } from '../workload.ts';
 
-const usual = { stop: 'killed', segment: -1, position: 0, members: 3, minIsr: 1, bit: 8, replicas: [1, 2, 3] };
+const usual = {
+  stop: 'killed',
+  segment: -1,
+  position: 0,
+  members: 3,
+  minIsr: 1,
+  bit: 8,
+  replicas: [1, 2, 3],
+  extraCrashes: 0,
+};
 const positions = [0, 1, 2];
 const cases: Partial<typeof usual>[] = [
   ...['stopped', 'killed'].flatMap((stop) =>
@@ -16,11 +25,17 @@ const cases: Partial<typeof usual>[] = [
     ...[0, 1, 2, 30, 31].map((bit) => ({ members: 2, minIsr, bit })),
     { replicas: [1, 2], minIsr },
   ]),
+  // Without its journal, the log is also shorter than the others. A low bit gives an epoch that the partition has
+  // reached.
+  ...[2, 3].flatMap((members) =>
+    [0, 1, 2, 8].flatMap((bit) => [0, 1].map((position) => ({ stop: 'power', members, minIsr: 2, bit, position }))),
+  ),
+  ...[1, 2].map((extraCrashes) => ({ stop: 'power', members: 2, bit: 0, extraCrashes })),
 ];
 
 /** Restarts all brokers. The last batch of a segment on broker 1 has a wrong epoch. */
 async function restartWithCorruptEpoch(changes: Partial<typeof usual>) {
-  const { stop, segment, position, members, minIsr, bit, replicas } = { ...usual, ...changes };
+  const { stop, segment, position, members, minIsr, bit, replicas, extraCrashes } = { ...usual, ...changes };
   const configs = { 'segment.ms': '1000', 'min.insync.replicas': `${minIsr}` };
   const stage = await electionStage(configs, { replicas, brokerConfig: { 'recovery.wait.max.ms': -1 } });
   const { cluster, sim, write } = stage;
@@ -31,10 +46,17 @@ async function restartWithCorruptEpoch(changes: Partial<typeof usual>) {
   const { segments } = cluster.logOf(1, topic) ?? expect.unreachable();
   expect(segments).toHaveLength(2);
   if (stop === 'stopped') await sim.complete(Promise.all(cluster.brokerIds.map((id) => cluster.closeBroker(id))));
+  if (stop === 'power') cluster.node('b1').losePower({ unsynced: 'lost' });
   for (const id of cluster.brokerIds) cluster.crashBroker(id);
   const { disk } = cluster.node('b1');
   disk.restore(withUncheckedEpoch(disk.image(), segments.at(segment)?.path('.log') ?? '', bit));
   await sim.runFor(10_000);
+  for (let crash = 0; crash < extraCrashes; crash++) {
+    await cluster.restartBroker(1);
+    await sim.runFor(1_000);
+    if (crash === 1) cluster.node('b1').losePower({ unsynced: 'lost' });
+    cluster.crashBroker(1);
+  }
   for (const id of [2, 3].toSpliced(position, 0, 1)) {
     await cluster.restartBroker(id);
     await sim.runFor(3_000);

@@ -22,6 +22,8 @@ export class EpochRecovery {
   readonly #bounds: EpochRecoveryBounds;
   /** Leader epochs found in the batches, in the order of the scan. */
   readonly #seen: EpochStart[] = [];
+  /** The batches that begin a leader epoch that neither the checkpoint nor a marker file has. */
+  readonly #unconfirmed: BatchHeader[] = [];
   #disagrees = false;
   /** The first batch beyond the synced part that differs from a verified checkpoint. */
   #suspect: BatchHeader | undefined;
@@ -49,8 +51,21 @@ export class EpochRecovery {
       if (isSynced) this.#disagrees = true;
       else if (isVerified && !this.#isMarked(header)) this.#suspect ??= header;
     }
-    if (epoch > last) this.#seen.push({ epoch, startOffset: baseOffset });
+    if (epoch === last) return undefined;
+    const isConfirmed = this.#epochs.epochOf(header.lastOffset) === epoch || this.#isMarked(header);
+    if (!isConfirmed && epoch > 0) this.#unconfirmed.push(header);
+    this.#seen.push({ epoch, startOffset: baseOffset });
     return undefined;
+  }
+
+  /**
+   * The epoch of the last batch, if neither a file nor another batch confirms it. A batch counts as durable only with
+   * its epoch (row 62), so either this replica has never confirmed the batch, or its host has lost files.
+   */
+  unconfirmedEpoch(logStartOffset: number, logEndOffset: number): EpochStart | undefined {
+    const last = this.#unconfirmed.find(({ lastOffset }) => lastOffset === logEndOffset - 1);
+    if (last === undefined || logStartOffset === logEndOffset) return undefined;
+    return { epoch: last.partitionLeaderEpoch, startOffset: last.baseOffset };
   }
 
   /** Whether a marker file confirms the epoch of the batch, and the offset at which that epoch begins in the log. */

@@ -20,7 +20,7 @@ export class LogBounds {
   flushedOffset = 0;
   /** Everything below this offset is durable in the segments. */
   syncedOffset = 0;
-  /** The start of the first segment whose proof on the disk is provisional. */
+  /** The offset from which the proofs on the disk are provisional. */
   unprovenOffset: number | undefined;
   /**
    * The number of truncations so far. A read that started before the latest truncation may have returned records that

@@ -31,7 +31,7 @@ export class LogDurability {
     const { active } = segments;
     // The first batch of a segment changes its proof, which the journal cannot make durable.
     const namedSegment = active.isEmpty ? undefined : active;
-    const unprovenOffset = proofs.firstUnproven(segments)?.baseOffset;
+    const unprovenOffset = proofs.unprovenFrom(segments);
     let reached: number;
     let lease: JournalLease | undefined;
     let proofShortage: unknown;
@@ -96,7 +96,7 @@ export class LogDurability {
       compactionMark.fitTo(segments.snapshot(), bounds.logEndOffset);
       await ignoreFullDisk(leaderEpochs.restoreChecksum());
     }
-    bounds.unprovenOffset = this.#parts.proofs.firstUnproven(segments)?.baseOffset;
+    bounds.unprovenOffset = this.#parts.proofs.unprovenFrom(segments);
     await aborted.open();
     // On a full disk the records do not count as flushed until a later sync has written the leader epochs.
     await ignoreShortage(this.sync(this.#journal.hasMark && leaderEpochs.lacksOnlyMarks));

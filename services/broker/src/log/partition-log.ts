@@ -295,9 +295,16 @@ export class PartitionLog {
     return !this.#proofs.isDirty;
   }
 
-  /** The base offset of the first segment that recovery has found without its proof (row 98). */
+  /**
+   * The start of the first segment, or of the last leader epoch, that recovery has found without its proof (row 98).
+   */
   get unprovenFrom(): number | undefined {
-    return this.#proofs.firstUnproven(this.#segments)?.baseOffset;
+    return this.#proofs.unprovenFrom(this.#segments);
+  }
+
+  /** Whether the records from `unprovenFrom` on may belong to another log, and not only to an earlier epoch. */
+  get hasUnprovenSegment(): boolean {
+    return this.#proofs.firstUnproven(this.#segments) !== undefined;
   }
 
   /** Called when this log leads, or matches that of a leader. Rejects like `flush`, and `commit` then retries. */

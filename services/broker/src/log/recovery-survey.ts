@@ -72,8 +72,11 @@ export class SegmentSurvey {
     const agrees =
       this.#mustBuildEpochs ||
       (await this.#epochRecovery.checkpointAgrees(remaining, startOffset, endOffset).catch(falseIfUnreadable));
-    if (agrees) this.#epochRecovery.reconcile(startOffset, endOffset);
-    return agrees;
+    if (!agrees) return false;
+    this.#epochRecovery.reconcile(startOffset, endOffset);
+    const unconfirmed = this.#epochRecovery.unconfirmedEpoch(startOffset, endOffset);
+    if (unconfirmed !== undefined) this.#options.proofs.adoptEpoch(unconfirmed);
+    return true;
   }
 
   async #check(segment: Segment, i: number): Promise<SegmentFlaws> {

@@ -245,7 +245,9 @@ describe('files that can be rebuilt', () => {
       const disk = world.node.restart().disk;
       const path = world.path('leader-epoch-checkpoint');
       await world.complete(loss === 'removed' ? disk.remove(path) : disk.replaceFile(path, Buffer.from('0\n9\nx')));
+      world.losesProofs = true;
       const again = await world.open();
+      expect(again.unprovenFrom).toBe(60);
       expect(again.leaderEpochs.entries).toEqual([
         { epoch: 0, startOffset: 0 },
         { epoch: 5, startOffset: 60 },

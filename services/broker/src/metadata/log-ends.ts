@@ -5,7 +5,10 @@ export interface LogEnd {
   /** Leader epoch of the last batch; -1 without batches. */
   readonly leaderEpoch: number;
   readonly endOffset: number;
-  /** The end before a segment without its proof, whose records may belong to another partition (row 98). */
+  /**
+   * The end before a segment without its proof, whose records may belong to another partition (row 98). Or the end with
+   * the previous epoch, if nothing confirms the epoch of the last batch (row 66).
+   */
   readonly proven?: LogEnd;
 }
 

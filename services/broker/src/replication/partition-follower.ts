@@ -45,6 +45,7 @@ export class PartitionFollower {
   /** Appends the response of the leader `followed` to a fetch from `fetchOffset`. */
   replicate(followed: FollowedLeader, fetchOffset: number, response: LeaderResponse): ReplicateOutcome {
     if (!this.#isCurrent(followed) || this.#log.logEndOffset !== fetchOffset) return 'ignored';
+    if (this.#log.unprovenFrom !== undefined && !this.#log.hasUnprovenSegment) return 'unproven-epoch';
     this.#replica.acceptSegments();
     let outcome: ReplicateOutcome = 'appended';
     try {
@@ -130,6 +131,13 @@ export class PartitionFollower {
     if (leaderLogStartOffset >= logEndOffset) return this.restartAt(followed, leaderLogStartOffset, true);
     await this.#options.gate.comparison.contradicted(this.#log);
     return false;
+  }
+
+  /** A corrupt epoch can be one that the leader has only later, so the absence of a divergence does not prove it. */
+  async proveLastEpoch(): Promise<boolean> {
+    await this.#options.gate.comparison.contradicted(this.#log);
+    if (this.#log.state.kind === 'open') this.#replica.acceptSegments();
+    return true;
   }
 
   #isCurrent(followed: FollowedLeader): boolean {

@@ -173,11 +173,12 @@ async function respondsElsewhere(
 
 function logEndsOf(logs: Iterable<PartitionLog>): LogEnds {
   const ends = new Map<string, Map<number, LogEnd>>();
-  for (const { topicId, partition, logEndOffset: endOffset, leaderEpochs, unprovenFrom } of logs) {
+  for (const { topicId, partition, logEndOffset: endOffset, leaderEpochs, unprovenFrom, hasUnprovenSegment } of logs) {
     if (endOffset === 0) continue;
     const partitions = ends.get(topicId) ?? new Map<number, LogEnd>();
     const endAt = (offset: number): LogEnd => ({ leaderEpoch: leaderEpochs.epochOf(offset - 1), endOffset: offset });
-    const end = unprovenFrom === undefined ? endAt(endOffset) : { ...endAt(endOffset), proven: endAt(unprovenFrom) };
+    const provenEnd = (from: number): LogEnd => (hasUnprovenSegment ? endAt(from) : { ...endAt(from), endOffset });
+    const end = { ...endAt(endOffset), ...(unprovenFrom !== undefined && { proven: provenEnd(unprovenFrom) }) };
     ends.set(topicId, partitions.set(partition, end));
   }
   return ends;

@@ -112,10 +112,10 @@ function findCorruptEpochs(
 }
 
 /**
- * A segment of another partition can make a log the most recent one (row 98). A log is therefore left out if only its
- * segments without a proof make it win. Either its host is the faulty one, or it has never confirmed a record of these
- * segments (R13). As after any known fault, a third member is awaited in its place. Two such logs cannot both be
- * faulty, and count like any others.
+ * A segment of another partition or a corrupt epoch can make a log the most recent one (rows 66, 98). A log is
+ * therefore left out if only its part without a proof makes it win. Either its host is the faulty one, or it has never
+ * confirmed a record of that part (R13). As after any known fault, a third member is awaited in its place. Two such
+ * logs cannot both be faulty, and count like any others.
  */
 function withoutUnproven(returned: readonly ReturnedMember[]): readonly ReturnedMember[] {
   const [best] = mostRecent(returned.filter(({ provenEnd }) => provenEnd === undefined));

@@ -244,7 +244,9 @@ describe('against a naive model', () => {
               if (how === 'power') world.node.losePower();
               else world.node.crash();
               if (step.kind === 'lose epochs') world.node.disk.truncateFile(world.path('leader-epoch-checkpoint'), 0);
+              world.losesProofs = step.kind === 'lose epochs';
               log = await world.open();
+              await world.complete(log.acceptSegments());
               await world.complete(log.leaderEpochs.assign(log.latestEpoch + 1, log.logEndOffset));
               break;
             }

@@ -6,7 +6,8 @@ import { logSuffix, type Segment, segmentName } from '../segment/segment.ts';
 import type { SegmentList } from '../segment/segment-list.ts';
 import { swapSuffix } from '../segment/segment-swap.ts';
 import { readIfExists } from './checkpoint-file.ts';
-import { MarkerFiles } from './marker-files.ts';
+import type { EpochStart } from './epoch-marks.ts';
+import { MarkerFiles, offsetBefore } from './marker-files.ts';
 
 const markPattern = /^(\d{20}\.[a-z]+)\.(\d+)_(-?\d+)_(-1|\d+)\.proof(?:\.tmp)?$/;
 /** The files that are derived from batches, and that only a scan of the log could verify. */
@@ -26,6 +27,12 @@ export const emptyProofSuffix = '.proof.tmp';
 
 /** Marks the proof that recovery has written for a segment without one. Earlier releases take it for a normal proof. */
 const provisionalEpoch = -2;
+
+/**
+ * With the offset of a batch, this suffix stands for the batch's leader epoch in the name of a proof. No such file
+ * exists.
+ */
+const epochSuffix = '.epoch';
 
 function isEmptyProof({ checksum }: Proof): boolean {
   return checksum === emptyProof.checksum;
@@ -77,7 +84,8 @@ export interface FileProofsOptions {
  * A derived file without its proof is rebuilt. A segment that contradicts its proof is damage, but one without a proof
  * is accepted, so that the loss of a marker file costs no record. An empty segment therefore has a proof too. Its first
  * append adds the proof of the batch, and the sync that makes the batch durable leaves only that proof. A segment that
- * recovery finds without a proof gets a provisional one, until the log has led or has matched that of a leader.
+ * recovery finds without a proof gets a provisional one, until the log has led or has matched that of a leader. So does
+ * the leader epoch of the last batch, if no other file confirms it (row 66).
  *
  * The methods that use the disk throw `DiskError`.
  */
@@ -111,7 +119,8 @@ export class FileProofs extends MarkerFiles {
       const [, file, logId, epoch, checksum] = markPattern.exec(name) ?? [];
       if (file === undefined) continue;
       proofs.#mayHaveProvisional ||= Number(epoch) === provisionalEpoch;
-      if (options.adoptsFiles === 'all' || Number(logId) !== proofs.#logId || !present.has(file)) obsolete.push(name);
+      const isNeeded = file.endsWith(epochSuffix) ? Number(epoch) === provisionalEpoch : present.has(file);
+      if (options.adoptsFiles === 'all' || Number(logId) !== proofs.#logId || !isNeeded) obsolete.push(name);
       else proofs.#proofs.set(file, [...proofs.#of(file), { epoch: Number(epoch), checksum: Number(checksum) }]);
     }
     proofs.#needsSettling = [...proofs.#proofs].some(([, ofFile]) => ofFile.length > 1);
@@ -179,6 +188,22 @@ export class FileProofs extends MarkerFiles {
     this.#needsSettling = true;
   }
 
+  /** Records the epoch that recovery has taken from the last batch. The rebuilt checkpoint would seem to confirm it. */
+  adoptEpoch({ epoch, startOffset }: EpochStart): void {
+    if (this.#adoptsAll) return;
+    this.#add(segmentName(startOffset) + epochSuffix, { epoch: provisionalEpoch, checksum: epoch });
+    this.#mayHaveProvisional = true;
+    this.#needsSettling = true;
+  }
+
+  /** The offset from which the log has only provisional proofs, of its segments or of its last epoch. */
+  unprovenFrom(segments: SegmentList): number | undefined {
+    if (!this.#mayHaveProvisional) return undefined;
+    const [file = ''] =
+      [...this.#proofs].find(([file, proofs]) => file.endsWith(epochSuffix) && proofs.every(isProvisional)) ?? [];
+    return this.firstUnproven(segments)?.baseOffset ?? offsetBefore(epochSuffix, file);
+  }
+
   /** The first segment that has only a provisional proof, and may therefore belong to another log. */
   firstUnproven(segments: SegmentList): Segment | undefined {
     if (!this.#mayHaveProvisional) return undefined;
@@ -216,7 +241,10 @@ export class FileProofs extends MarkerFiles {
   fitTo(segments: readonly Segment[]): Promise<void> {
     const byFile = new Map(segments.map((segment) => [fileOf(segment), segment]));
     const outdated = [...this.#proofs].flatMap(([file]) => {
-      if (!file.endsWith(logSuffix)) return [];
+      const offset = offsetBefore(epochSuffix, file);
+      const isRemoved =
+        offset !== undefined && !segments.some((each) => each.baseOffset <= offset && offset < each.nextOffset);
+      if (!file.endsWith(logSuffix)) return isRemoved ? this.#withdraw(file) : [];
       const segment = byFile.get(file);
       if (segment === undefined) return this.#withdraw(file);
       return segment.isEmpty ? this.#withdraw(file, (proof) => !isEmptyProof(proof)) : [];

@@ -91,7 +91,7 @@ export class ReplicaComparison {
     if (!this.#disputes.has(log)) await this.#compare(this.#sampleOf(log, digest, []));
   }
 
-  /** Compares the end of a log that the leader takes for a prefix of its own, but continues with an earlier epoch. */
+  /** Compares the end of a log that the leader takes for a prefix of its own, although its last epoch is in doubt. */
   async contradicted(log: PartitionLog): Promise<void> {
     await this.#compareEnd(log, true);
   }
