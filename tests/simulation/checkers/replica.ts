@@ -92,6 +92,8 @@ export class ReplicaChecker {
   #checkProofs(broker: Broker, { replica, durable }: Seen): void {
     const { unprovenFrom } = replica.log;
     if (unprovenFrom === undefined || this.#isDamaged(broker.id, replica)) return;
+    // The epoch checkpoint is the proof of the last epoch.
+    if (this.#isDamaged(broker.id, replica, this.#atlas.damagedSmallFiles)) return;
     const { flushBeforeAck } = this.#world.topicParameters(replica.topic);
     const end = flushBeforeAck ? (durable.get(this.#world.machineOf(broker)) ?? 0) : 0;
     require(unprovenFrom >= end, 'R13', () =>
@@ -238,8 +240,8 @@ export class ReplicaChecker {
     return compactedTopics.has(replica.topic) || this.#isDamaged(brokerId, replica);
   }
 
-  #isDamaged(brokerId: number, replica: Replica): boolean {
-    return brokerId === this.#atlas.victim && this.#atlas.isDamaged(replica.log.directory);
+  #isDamaged(brokerId: number, replica: Replica, paths?: Set<string>): boolean {
+    return brokerId === this.#atlas.victim && this.#atlas.isDamaged(replica.log.directory, paths);
   }
 
   /** R4, R10: a leader's high watermark advanced from `from` to its current value. */

@@ -105,26 +105,30 @@ test('a follower forgets an epoch without records that begins too early, and kee
   expect(epochsOf(operator, 3)).toEqual(epochsOf(operator, 1));
 });
 
-test('a leader whose last epoch begins too late is outvoted by its followers', async () => {
-  const operator = await started([1, 2, 3]);
-  const { cluster } = operator;
-  await stop(operator, 1);
-  await cluster.restartBroker(1);
-  await cluster.sim.runUntil(() => cluster.isrOf('t', 0).length === 3);
-  await operator.send('t', 'd');
-  for (const id of [1, 3]) cluster.crashBroker(id);
-  for (const value of ['uncommitted', 'uncommitted']) await sendToLeader(operator, value);
-  await cluster.sim.runFor(100);
-  cluster.losePowerOfAll();
-  expect(epochsOf(operator, 2)).toEqual([0, 0, 0, 1, 1, 1]);
-  setEpochs(operator, 2, [0, 0, 0, 0, 0, 1]);
-  await cluster.restartAll();
-  await cluster.sim.runFor(15_000);
-  expect(quarantining(operator)).toEqual([2]);
-  expect(cluster.isrOf('t', 0)).toHaveLength(3);
-  await operator.send('t', 'e');
-  expect(await operator.read('t')).toEqual(values.slice(0, 5));
-});
+// Recovery doubts an epoch that only one batch has. With two batches, the log is elected and then outvoted.
+test.each([[[1]], [[1, 1]]])(
+  'a log whose last epoch begins too late, with the batches %j, is replaced',
+  async (late) => {
+    const operator = await started([1, 2, 3]);
+    const { cluster } = operator;
+    await stop(operator, 1);
+    await cluster.restartBroker(1);
+    await cluster.sim.runUntil(() => cluster.isrOf('t', 0).length === 3);
+    await operator.send('t', 'd');
+    for (const id of [1, 3]) cluster.crashBroker(id);
+    for (const _ of [0, ...late]) await sendToLeader(operator, 'uncommitted');
+    await cluster.sim.runFor(100);
+    cluster.losePowerOfAll();
+    expect(epochsOf(operator, 2)).toEqual([0, 0, 0, 1, 1, ...late]);
+    setEpochs(operator, 2, [0, 0, 0, 0, 0, ...late]);
+    await cluster.restartAll();
+    await cluster.sim.runFor(15_000);
+    expect(quarantining(operator)).toEqual([2]);
+    expect(cluster.isrOf('t', 0)).toHaveLength(3);
+    await operator.send('t', 'e');
+    expect(await operator.read('t')).toEqual(values.slice(0, 5));
+  },
+);
 
 test('a follower rejoins if compaction has changed the batch with the wrong epoch', async () => {
   const operator = await Operator.start(1, { 'log.journal.bytes': 0, 'min.insync.replicas': 2 }, 1);

@@ -28,6 +28,7 @@ export function damageSmallFile(scene: Scene): boolean {
   const wrongStart = `0\n1\n${logs[at]} ${logs[at + 1]} ${1 + random.nextInt(500)}\n`;
   const content = path === logStarts ? wrongStart : withWrongCharacter(before, random);
   disk.writeAtRest(path, Buffer.from(content, 'latin1'));
+  atlas.damagedSmallFiles.add(path);
   report(`${host} ${path} ${JSON.stringify(content)} instead of ${JSON.stringify(before)}`);
   return true;
 }
