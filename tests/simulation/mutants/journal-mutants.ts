@@ -207,11 +207,27 @@ function mutantsOf(
   return rules.map(([name, file, line, wrong]) => ({ name, file: folder + file, line, wrong, guard, test }));
 }
 
+const gathering: readonly Rule[] = [
+  [
+    'gather-until-a-sync-ends',
+    'log/journal/journal.ts',
+    'if (!isDue && this.#gathered === undefined) return;',
+    'if (!isFree || (!isDue && this.#gathered === undefined)) return;',
+  ],
+  [
+    'gather-an-append-that-needs-no-journal',
+    'log/journal/journal-link.ts',
+    'return !this.isBypassedBy(bytes) && this.#held?.journal.gather(append) === true;',
+    'return this.#held?.journal.gather(append) === true;',
+  ],
+];
+
 /** Wrong rules of the journal. */
 export const journalMutants: readonly Mutant[] = [
   ...mutantsOf(durability, 'row 76'),
   ...mutantsOf(epochs, 'row 76', 'journal/journal-epochs.test.ts'),
   ...mutantsOf(replay, 'row 77'),
+  ...mutantsOf(gathering, 'row 76', 'requests/produce/append-batcher.test.ts', 'services/broker/src/'),
   ...mutantsOf(deferral, 'row 76', 'deferred-appends.test.ts'),
   ...mutantsOf(unwritten, 'row 76', 'local-replica.test.ts', replication),
   ...mutantsOf(discardsOfLogs, 'row 74', 'deferred-appends.test.ts'),

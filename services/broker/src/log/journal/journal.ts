@@ -16,7 +16,7 @@ const unsyncedBytesMean = 262_144;
  * single writes is not delayed.
  */
 const busyLogsMin = 4;
-const busyIntervalMs = 2.2;
+const busyIntervalMs = 2;
 
 const noBytes = new Uint8Array(0);
 

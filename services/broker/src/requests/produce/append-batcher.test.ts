@@ -89,8 +89,8 @@ const piece: fc.Arbitrary<readonly Step[]> = fc.oneof(
 );
 
 describe('while the journal pauses', () => {
-  /** The journal has just begun a round with four logs, and its syncs take 1 ms. */
-  async function paused() {
+  /** The journal has just begun a round with four logs. The earlier syncs took 1 ms. */
+  async function paused(syncMs = 1) {
     const world = new ReplicaWorld(1, { ...smallConfig, 'segment.bytes': 100_000_000 });
     await world.start();
     const partitions: Partition[] = [];
@@ -100,6 +100,7 @@ describe('while the journal pauses', () => {
     disk.times = { ...disk.times, sync: { minMs: 1, meanMs: 1 } };
     for (let round = 0; round < 4; round++) {
       await world.simulation.runFor(50);
+      if (round === 3) disk.times = { ...disk.times, sync: { minMs: syncMs, meanMs: syncMs } };
       for (const partition of partitions) partition.append(batch(1), true);
     }
     await world.simulation.runFor(0.2);
@@ -134,12 +135,11 @@ describe('while the journal pauses', () => {
   });
 
   test('a sync that hangs does not prolong the wait', async () => {
-    const { world, offsets, add } = await paused();
-    const { disk } = world.node;
-    disk.times = { ...disk.times, sync: { minMs: 60_000, meanMs: 60_000 } };
-    for (let i = 0; i < 30; i++) await add();
-    await world.simulation.runFor(2.2);
-    expect(offsets).toHaveLength(30);
+    const { world, offsets, add } = await paused(60_000);
+    await add();
+    expect(offsets).toEqual([]);
+    await world.simulation.runFor(2);
+    expect(offsets).toEqual([4]);
   });
 
   test('an append fails without a trace if its leader resigns', async () => {
