@@ -144,6 +144,14 @@ export const identityMutants: readonly Mutant[] = [
       "if (otherCount > 0) return 'outvoted';",
     ],
   ]),
+  ...mutantsOf('row 99', `${broker}replication/core/range-comparison.test.ts`, [
+    [
+      'condemn-a-diverged-log',
+      'replication/core/range-comparison.ts',
+      'return theirs > (own.epochs.at(-1) ?? -1) && ownEpochs.some(({ epoch }) => epoch === theirs);',
+      'return theirs > (own.epochs.at(-1) ?? -1);',
+    ],
+  ]),
   ...mutantsOf('row 99', 'tests/simulation/storage/contradicting-epochs.test.ts', [
     [
       'await-a-truncation-forever',
@@ -154,8 +162,14 @@ export const identityMutants: readonly Mutant[] = [
     [
       'lead-with-a-late-epoch',
       'replication/removal/replica-comparison.ts',
-      'return log.leaderEpochs.entries.some(({ epoch }) => epoch === theirs);',
-      'return false;',
+      'const isPrefix = sample.isPrefix || (sample.isChallenge && isContinued(log.leaderEpochs.entries, own, other));',
+      'const isPrefix = sample.isPrefix;',
+    ],
+    [
+      'outvote-the-only-member-forever',
+      'replication/removal/replica-comparison.ts',
+      'if (sample.isPrefix && dissenters.some((id) => this.#isOnlyMember(log, id))) return dispute;',
+      '',
     ],
     [
       'compare-no-compacted-end',

@@ -130,6 +130,72 @@ test.each([[[1]], [[1, 1]]])(
   },
 );
 
+test.each([
+  { replicas: [1, 2, 3], minIsr: 1 },
+  { replicas: [1, 2], minIsr: 1 },
+  { replicas: [1, 2], minIsr: 2 },
+])('a leader with wrong epochs that cannot be replaced gets its followers back: %j', async ({ replicas, minIsr }) => {
+  const operator = await started(replicas, minIsr);
+  const { cluster } = operator;
+  const followers = replicas.slice(1);
+  await stop(operator, 1);
+  await cluster.restartBroker(1);
+  await cluster.sim.runUntil(() => cluster.isrOf('t', 0).length === replicas.length);
+  await operator.send('t', 'd');
+  for (const id of followers) cluster.crashBroker(id);
+  await cluster.sim.runUntil(() => cluster.leaderOf('t', 0) === 1);
+  for (const value of ['e', 'f', 'g']) await sendToLeader(operator, value);
+  await stop(operator, 1);
+  setEpochs(operator, 1, [0, 0, 0, 0, 0, 1, 1]);
+  for (const id of replicas) {
+    await cluster.restartBroker(id);
+    await cluster.sim.runFor(1_000);
+  }
+  await cluster.sim.runUntil(() => cluster.isrOf('t', 0).length === replicas.length, 70_000);
+  expect(quarantining(operator)).toEqual(followers);
+  expect(await operator.read('t')).toEqual([...values, 'g']);
+});
+
+test.each([
+  { epoch: 'wrong', victims: [3], replaced: 60 },
+  { epoch: 'right', victims: [3], replaced: 0 },
+  { epoch: 'right', victims: [1, 2, 3], replaced: 0 },
+])('many logs that have lost the files of a $epoch epoch on $victims rejoin beside a slow peer', async (lost) => {
+  const operator = await Operator.start(1, { 'log.journal.bytes': 0, 'min.insync.replicas': 2 }, 1);
+  const { cluster, client } = operator;
+  const partitions = [...Array(60).keys()];
+  const isWhole = () => partitions.every((partition) => cluster.isrOf('t', partition).length === 3);
+  const producer = client.producer();
+  const send = (value: string) =>
+    cluster.sim.complete(Promise.all(partitions.map((partition) => producer.send({ topic: 't', partition, value }))));
+  await operator.create(
+    't',
+    partitions.map(() => [1, 2, 3]),
+  );
+  await send('a');
+  await send('b');
+  await stop(operator, 1);
+  await cluster.restartBroker(1);
+  await cluster.sim.runUntil(isWhole);
+  if (lost.epoch === 'right') await send('c');
+  for (const id of lost.victims) await stop(operator, id);
+  if (lost.epoch === 'wrong') await send('c');
+  for (const id of lost.victims) {
+    const { disk } = cluster.node(`b${id}`);
+    const paths = lost.epoch === 'wrong' ? partitions.map((each) => segment.replace('t-0', `t-${each}`)) : [];
+    const image = paths.reduce((each, path) => withUncheckedEpoch(each, path, 0), disk.image());
+    disk.restore(new Map([...image].filter(([path]) => !path.includes('epoch'))));
+  }
+  cluster.sim.network.setDelay('b3', 'b1', { minMs: 200, meanMs: 300 });
+  for (const id of lost.victims) cluster.restartLater(id);
+  await cluster.sim.runFor(1_000);
+  await send('d');
+  await cluster.sim.runUntil(isWhole, 45_000);
+  const files = cluster.brokerIds.flatMap((id) => [...cluster.node(`b${id}`).disk.files().keys()]);
+  expect(files.filter((path) => /-stray.*\.log$/.test(path))).toHaveLength(lost.replaced);
+  expect(await operator.read('t', 59)).toEqual(values.slice(0, 4));
+});
+
 test('a follower rejoins if compaction has changed the batch with the wrong epoch', async () => {
   const operator = await Operator.start(1, { 'log.journal.bytes': 0, 'min.insync.replicas': 2 }, 1);
   const { cluster, client } = operator;

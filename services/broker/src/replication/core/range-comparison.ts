@@ -40,6 +40,16 @@ export function compareRange(
   return { evidence: `other records between offsets ${range.offset} and ${range.endOffset} (digest ${other.digest})` };
 }
 
+/** Whether a log has the last epoch of the other log only later, and so takes that log for its prefix. */
+export function isContinued(
+  ownEpochs: readonly { readonly epoch: number }[],
+  own: RangeDescription,
+  other: RangeDescription,
+): boolean {
+  const theirs = other.epochs.at(-1) ?? -1;
+  return theirs > (own.epochs.at(-1) ?? -1) && ownEpochs.some(({ epoch }) => epoch === theirs);
+}
+
 function epochEvidence({ offset, theirs }: { readonly offset: number; readonly theirs: number }): Testimony {
   return { evidence: `leader epoch ${theirs} at offset ${offset}` };
 }

@@ -10,6 +10,7 @@ import { noLeader } from '../../metadata/partition-state.ts';
 import {
   type ComparedRange,
   compareRange,
+  isContinued,
   type RangeDescription,
   standingOf,
   type Testimony,
@@ -188,13 +189,19 @@ export class ReplicaComparison {
     const standing = standingOf(testimonies);
     if (standing === 'outvoted' && dispute !== undefined) {
       // Nobody could be elected in place of the only member. The majority joins the ISR first.
-      const { isr = [], elr = [] } = this.#context.partitionOf(log)?.state ?? {};
-      if ([...isr, ...elr].every(({ brokerId }) => brokerId === this.#options.brokerId)) return dispute;
+      if (this.#isOnlyMember(log, this.#options.brokerId)) return dispute;
       condemn(log, dispute);
     }
+    // This majority cannot join the ISR, because it cannot continue the log of the only member.
+    if (sample.isPrefix && dissenters.some((id) => this.#isOnlyMember(log, id))) return dispute;
     if (standing === 'sound' && !sample.isChallenge)
       for (const id of dissenters) await this.#ask(id, sample, 'challenge');
     return standing === 'disputed' ? dispute : undefined;
+  }
+
+  #isOnlyMember(log: PartitionLog, id: number): boolean {
+    const { isr = [], elr = [] } = this.#context.partitionOf(log)?.state ?? {};
+    return [...isr, ...elr].every(({ brokerId }) => brokerId === id);
   }
 
   /** The leader comes first, because a follower continues its log. */
@@ -218,19 +225,13 @@ export class ReplicaComparison {
     const other = await this.#requests[how === 'together' ? 'together' : 'alone'](brokerId, request);
     if (other === undefined) return 'unknown';
     sample.isAnswered = true;
-    return compareRange(range, own, other, sample.isPrefix || isContinued(sample, other));
+    const isPrefix = sample.isPrefix || (sample.isChallenge && isContinued(log.leaderEpochs.entries, own, other));
+    return compareRange(range, own, other, isPrefix);
   }
 
   get #nowMs(): number {
     return this.#options.runtime.clock.monotonicMs();
   }
-}
-
-/** Whether a challenged log has the last epoch of the other log only later, and so takes that log for its prefix. */
-function isContinued({ log, own, isChallenge }: Sample, other: RangeDescription): boolean {
-  const theirs = other.epochs.at(-1) ?? -1;
-  if (!isChallenge || theirs <= (own.epochs.at(-1) ?? -1)) return false;
-  return log.leaderEpochs.entries.some(({ epoch }) => epoch === theirs);
 }
 
 /** The damage names no segment, because all files that were derived from the wrong batches must be replaced too. */
