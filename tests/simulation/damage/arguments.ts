@@ -17,7 +17,7 @@ export const usage = `npm run sim:damage -- [options]    damage each file of one
    --covering         only the cases that have failed before, and one case for each pair of file type and damage.
                       Every sweep runs these cases first, and the others in random order
    --sample 200       only the first 200 cases
-   --seed 1|code      determines the order of the cases, default 1; code: derived from the code
+   --seed 1|code      determines the order of the cases and the mixed damage, default 1; code: derived from the code
    --minutes 10       start no new case after this time
    --workers 2        number of processes, default 2
    --mutant NAME      replace a rule of the production code with a wrong one (npm run sim:mutants -- --list)
@@ -55,7 +55,7 @@ export function parseArguments(argv: readonly string[]) {
     selects: ({ order, damage, path }: Case): boolean =>
       chosenOrders.includes(order) && damages.includes(damage) && path === (values.path ?? path) && pattern.test(path),
     /** An explicitly named path is tested even if another case produces the same disk. */
-    isPathNamed: values.path !== undefined,
+    path: values.path,
     sample: values.sample === undefined ? Number.POSITIVE_INFINITY : wholeNumber('sample', values.sample),
     seed: values.seed === 'code' ? ('code' as const) : wholeNumber('seed', values.seed ?? '1', 0),
     covering: values.covering === true,

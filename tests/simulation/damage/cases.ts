@@ -29,10 +29,10 @@ export const volumeFaults = ['swapped', 'failed', 'unmounted'] as const;
  * `unreadable`: a segment has a bad sector. `clock`: the wall clock of the host is eight days ahead or behind.
  * `whole-host`: a fault of `host-faults.ts` hits all nodes of a host. `disaster`: one of `store-disasters.ts`.
  * `unchecked-epoch`: `flipped-epoch`, and the files that would reveal it are lost. `plausible-epoch`: the same with the
- * lowest bit, which gives an epoch that the partition may have reached.
+ * lowest bit, which gives an epoch that the partition may have reached. `mixed`: see `mixed-damage.ts`.
  */
 export const epochFaults = ['unchecked-epoch', 'plausible-epoch'] as const;
-export const machineFaults = ['unreadable', 'clock', 'whole-host', 'disaster', ...epochFaults] as const;
+export const machineFaults = ['unreadable', 'clock', 'whole-host', 'disaster', 'mixed', ...epochFaults] as const;
 
 export interface Situation {
   readonly role: (typeof roles)[number];

@@ -61,12 +61,12 @@ function representativePaths(image: DiskImage): string[] {
   );
 }
 
-function directoryOf(path: string): string {
+export function directoryOf(path: string): string {
   return path.slice(0, path.lastIndexOf('/'));
 }
 
 /** `*.log` for a name with an extension, otherwise the name. */
-function typeOf(path: string): string {
+export function typeOf(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1).replace(/^.+\./, '*.');
 }
 
@@ -94,16 +94,23 @@ export function damaged(image: DiskImage, target: Target, kind: DamageKind, back
   return result;
 }
 
-/** Flips one bit in the epoch of a segment's last batch, and removes the checkpoint and the journal that refute it. */
-export function withUncheckedEpoch(image: DiskImage, path: string, bit = 8): DiskImage {
+/** Flips one bit in the epoch of a segment's last batch. */
+export function withEpochBit(image: DiskImage, path: string, bit: number): DiskImage {
   const entry = image.get(path);
   if (entry?.kind !== 'file' || !isSegment(entry.bytes)) return image;
   const bytes = Buffer.from(entry.bytes);
   const position = startOfLastItem(bytes) + batchLayout.partitionLeaderEpoch;
   bytes.writeInt32BE(bytes.readInt32BE(position) ^ (1 << bit), position);
+  return new Map(image).set(path, { ...entry, bytes });
+}
+
+/** Like `withEpochBit`, and removes the checkpoint and the journal that refute the epoch. */
+export function withUncheckedEpoch(image: DiskImage, path: string, bit = 8): DiskImage {
+  const flipped = withEpochBit(image, path, bit);
+  if (flipped === image) return image;
   const isEvidence = (file: string): boolean =>
     file.endsWith('.journal') || (isWithin(file, directoryOf(path)) && file.includes('epoch'));
-  return new Map([...image].filter(([file]) => !isEvidence(file))).set(path, { ...entry, bytes });
+  return new Map([...flipped].filter(([file]) => !isEvidence(file)));
 }
 
 /** The next file with the same name and other content, which belongs to another log or data directory. */

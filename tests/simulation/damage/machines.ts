@@ -69,6 +69,8 @@ export class Machines {
   readonly misdirected = new Set<string>();
   /** A node that exits with such an error stays down, and does not fail the case. */
   expectedExit: RegExp | undefined;
+  /** What an operator does after such an exit. */
+  onExpectedExit: ((host: string) => void) | undefined;
   readonly #nodes = new Map<string, SimulatedNode>();
   readonly #startMs: number;
   #client: Client | undefined;
@@ -130,8 +132,10 @@ export class Machines {
       const runtime = node.restart();
       const ended = (error: unknown): void => {
         if (!node.alive || node.runtime !== runtime) return;
-        if (this.expectedExit?.test(`${error}`)) this.kill([host]);
-        else this.fail(new Violation('node ended', `${host}: ${error}`));
+        if (this.expectedExit?.test(`${error}`)) {
+          this.kill([host]);
+          this.onExpectedExit?.(host);
+        } else this.fail(new Violation('node ended', `${host}: ${error}`));
       };
       const opened = host.startsWith('b') ? this.#openBroker(host) : this.#openCoordinator(host);
       opened.then((part) => part.onFailure(ended), ended);

@@ -17,6 +17,7 @@ import { electPreferred, leadQuorum, victimId, writeLastChanges, writePast } fro
 import { type HostPast, hostCaseOf, hostCasePaths, playHostFault, prepareHosts } from './host-faults.ts';
 import type { Ledger } from './ledger.ts';
 import { brokerHosts, coordinatorHosts, hosts, Machines, type SavedDisks } from './machines.ts';
+import { fewestSteps, MixedDamage, stepsOf } from './mixed-damage.ts';
 import { createQueue, workAndCrash } from './queue.ts';
 import { playRollback, prepareRollbacks, type Rollbacks } from './rollback.ts';
 import { scheduleSome } from './schedules.ts';
@@ -54,7 +55,7 @@ export class DamageCases {
   #storePast: Promise<StorePast> | undefined;
 
   /** Skips and counts the combinations that change nothing or produce the same disk as an earlier combination. */
-  async list(situation: Situation): Promise<{ cases: Case[]; skipped: Case[] }> {
+  async list(situation: Situation, mixedPaths: readonly string[] = []): Promise<{ cases: Case[]; skipped: Case[] }> {
     if (situation.role === 'store') return { cases: storeCases(situation, await this.#theStore()), skipped: [] };
     if (situation.role === 'host') return this.#listRollbacks(situation);
     const { saved, backups } = await this.#outage(situation);
@@ -69,6 +70,8 @@ export class DamageCases {
         seen.add(result);
       }
     }
+    for (const path of mixedPaths)
+      for (const order of orders) cases.push({ ...situation, order, damage: 'mixed', path });
     for (const path of situation.directories === 2 ? dataDirectories : []) {
       cases.push(...volumeFaults.flatMap((damage) => orders.map((order) => ({ ...situation, order, damage, path }))));
     }
@@ -124,20 +127,37 @@ export class DamageCases {
     // Nodes that stay up cannot be copied, so their outage is simulated again from the same seed.
     const isAlone = chosen.outage === 'alone';
     const machines = new Machines(
-      isAlone ? seedOf(chosen) : argumentsOf(chosen),
+      isAlone ? seedOf(chosen) : argumentsOf(chosen.damage === 'mixed' ? { ...chosen, path: '' } : chosen),
       runLog,
       (isAlone ? past : prepared).saved,
     );
     return report(chosen, machines, async () => {
       const outage = isAlone ? await runIntoOutage(machines, past, chosen) : prepared;
       const ledger = structuredClone(outage.ledger);
-      damageVictim(machines, chosen, outage.backups);
+      const mixed = chosen.damage === 'mixed' ? new MixedDamage(machines, victimOf(chosen), chosen.path) : undefined;
+      if (mixed === undefined) damageVictim(machines, chosen, outage.backups);
+      else mixed.apply(outage.backups);
       await bringBack(machines, ledger, chosen).catch((error: unknown) => {
         checkNothingIsGone(machines, ledger);
         throw error;
       });
+      await mixed?.settle();
       await verify(machines, ledger, chosen.role);
     });
+  }
+
+  /** Like `play`, but reports failed mixed damage with the fewest steps that fail in the same way. */
+  async playAndShrink(chosen: Case): Promise<CaseReport> {
+    let smallest = await this.play(chosen);
+    const kind = smallest.failure?.kind;
+    if (kind === undefined || chosen.damage !== 'mixed') return smallest;
+    const image = (await this.#outage(chosen)).saved.disks.get(victimOf(chosen)) as DiskImage;
+    await fewestSteps(stepsOf(image, chosen.path), async (steps) => {
+      const smaller = await this.play({ ...chosen, path: steps.join('+') });
+      if (smaller.failure?.kind === kind) smallest = smaller;
+      return smallest === smaller;
+    });
+    return smallest;
   }
 
   async #playHostFault(chosen: Case, runLog: RunLog): Promise<CaseReport> {

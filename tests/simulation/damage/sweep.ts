@@ -8,6 +8,7 @@ import type { Options } from './arguments.ts';
 import { argumentsOf, type Case, type CaseReport } from './cases.ts';
 import { rankByCoverage } from './coverage.ts';
 import { keptCases } from './kept-cases.ts';
+import { isMixedPath } from './mixed-damage.ts';
 import { DamageCases } from './play.ts';
 
 export interface DamageCheck {
@@ -18,6 +19,8 @@ export interface DamageCheck {
 
 const printEveryMs = 30_000;
 const examplesPerKind = 3;
+/** For each outage. The mixtures are then about a third of all cases. */
+const mixedSeedsCount = 300;
 
 /** Runs the selected cases and prints a summary, even if interrupted. Returns false if a case failed. */
 export async function sweepDamage(options: Options, signal: AbortSignal): Promise<boolean> {
@@ -42,20 +45,19 @@ export async function sweepDamage(options: Options, signal: AbortSignal): Promis
 async function select(player: DamageCases, options: Options): Promise<DamageCheck[]> {
   const failures = keptCases.map(argumentsOf);
   const all: DamageCheck[] = [];
+  const seed = options.seed === 'code' ? seedOfCode() : options.seed;
+  const { path = '' } = options;
+  const mixedPaths = isMixedPath(path) ? [path] : Array.from({ length: mixedSeedsCount }, (_, i) => `${seed}-${i}`);
   for (const situation of options.situations) {
-    const { cases, skipped } = await player.list(situation);
+    const { cases, skipped } = await player.list(situation, mixedPaths);
     for (const each of cases) all.push({ case: each, isRedundant: false });
     for (const each of skipped) all.push({ case: each, isRedundant: !failures.includes(argumentsOf(each)) });
   }
   const matching = all.filter((check) => options.selects(check.case));
-  const selected = matching.filter(({ isRedundant }) => !isRedundant || options.isPathNamed);
+  const selected = matching.filter(({ isRedundant }) => !isRedundant || options.path !== undefined);
   if (selected.length === 0)
     throw new UsageError('no case matches; --list without --path and --match prints the paths');
-  const { covering, others } = rankByCoverage(
-    selected,
-    failures,
-    options.seed === 'code' ? seedOfCode() : options.seed,
-  );
+  const { covering, others } = rankByCoverage(selected, failures, seed);
   console.log(`${selected.length} cases; the first ${covering.length} cover past failures, file types and damage`);
   console.log(`${matching.length - selected.length} more combinations change nothing, or repeat one of these cases`);
   return [...covering, ...(options.covering ? [] : others)].slice(0, options.sample);

@@ -3,4 +3,4 @@ import { DamageCases } from './play.ts';
 import type { DamageCheck } from './sweep.ts';
 
 const cases = new DamageCases();
-serveTasks((check: DamageCheck) => cases.play(check.case));
+serveTasks((check: DamageCheck) => cases.playAndShrink(check.case));

@@ -107,7 +107,45 @@ export const identityMutants: readonly Mutant[] = [
       'this.mayLackProofs = this.hadProofs === true && !opened.manifest.syncsProofs;',
       'this.mayLackProofs = false;',
     ],
-    ['keep-a-provisional-proof', 'replication/partition-follower.ts', 'this.#replica.acceptSegments();', ''],
+    [
+      'keep-a-provisional-proof',
+      'replication/partition-follower.ts',
+      "if (this.#log.state.kind === 'open') this.#replica.acceptSegments();",
+      'return false;',
+    ],
+  ]),
+  ...mutantsOf('row 98', 'tests/simulation/damage/damage-sweep.test.ts', [
+    [
+      'accept-an-unconfirmed-segment',
+      'replication/removal/replica-comparison.ts',
+      'if (isPrefix && log.hasUnprovenSegment && sample.isAnswered && !sample.isConfirmed)',
+      'if (false)',
+    ],
+    [
+      'compare-only-before-a-truncation',
+      'replication/partition-follower.ts',
+      "if (this.#history === 'unknown') this.#history = 'diverged';",
+      '',
+    ],
+    ['share-a-topic-id', 'log/directories/directory-startup.ts', 'await quarantineSharedIds(this.#parts);', ''],
+    [
+      'open-the-log-of-another-topic',
+      'replication/removal/removal-gate.ts',
+      'if ((logs.get(name.topicId, name.partition)?.topic ?? name.topic) !== name.topic) await this.quarantine(name);',
+      '',
+    ],
+    [
+      'overlook-the-proof-of-an-index',
+      'log/transactions/abort-mark.ts',
+      '.map((name) => provenFileOf(name) ?? name)',
+      '',
+    ],
+    [
+      'lead-with-deleted-records',
+      'replication/removal/start-gate.ts',
+      'if (others.length >= 2 && end > log.logStartOffset) this.#expireBefore(log, end);',
+      '',
+    ],
   ]),
   ...mutantsOf('row 66', 'tests/simulation/storage/corrupt-epochs.test.ts', [
     [
@@ -125,8 +163,8 @@ export const identityMutants: readonly Mutant[] = [
     [
       'follow-with-an-unproven-epoch',
       'replication/partition-follower.ts',
-      "if (this.#log.unprovenFrom !== undefined && !this.#log.hasUnprovenSegment) return 'unproven-epoch';",
-      '',
+      "if (this.#history === 'diverged' || this.#log.unprovenFrom !== undefined) return 'unproven';",
+      "if (this.#history === 'diverged' || this.#log.hasUnprovenSegment) return 'unproven'; this.#replica.acceptSegments();",
     ],
   ]),
   ...mutantsOf('row 99', 'tests/simulation/storage/differing-replicas.test.ts', [

@@ -29,6 +29,8 @@ export class PartitionFollower {
   readonly #log: PartitionLog;
   readonly #options: PartitionFollowerOptions;
   #isBehind = false;
+  /** A log that `diverged` when it was opened could not be compared with the others before its truncation (row 99). */
+  #history: 'unknown' | 'diverged' | 'continued' = 'unknown';
 
   constructor(replica: LocalReplica, options: PartitionFollowerOptions) {
     this.#replica = replica;
@@ -45,8 +47,8 @@ export class PartitionFollower {
   /** Appends the response of the leader `followed` to a fetch from `fetchOffset`. */
   replicate(followed: FollowedLeader, fetchOffset: number, response: LeaderResponse): ReplicateOutcome {
     if (!this.#isCurrent(followed) || this.#log.logEndOffset !== fetchOffset) return 'ignored';
-    if (this.#log.unprovenFrom !== undefined && !this.#log.hasUnprovenSegment) return 'unproven-epoch';
-    this.#replica.acceptSegments();
+    if (this.#history === 'diverged' || this.#log.unprovenFrom !== undefined) return 'unproven';
+    this.#history = 'continued';
     let outcome: ReplicateOutcome = 'appended';
     try {
       this.#log.followerAppender.followRemovals(response.removedBelow ?? 0);
@@ -92,6 +94,7 @@ export class PartitionFollower {
    */
   truncateAtDivergence(followed: FollowedLeader, leaderEnd: EpochEnd, isSuperseded: boolean): Promise<boolean> {
     const to = truncationPoint(leaderEnd, this.#replica.logView.endOf(leaderEnd.epoch), this.#log.logStartOffset);
+    if (this.#history === 'unknown') this.#history = 'diverged';
     return this.#remove('truncate', followed, to, isSuperseded);
   }
 
@@ -133,9 +136,10 @@ export class PartitionFollower {
     return false;
   }
 
-  /** A corrupt epoch can be one that the leader has only later, so the absence of a divergence does not prove it. */
-  async proveLastEpoch(): Promise<boolean> {
+  /** Foreign or corrupt batches can have epochs that the leader has too, so the absence of a divergence is no proof. */
+  async prove(): Promise<boolean> {
     await this.#options.gate.comparison.contradicted(this.#log);
+    this.#history = 'continued';
     if (this.#log.state.kind === 'open') this.#replica.acceptSegments();
     return true;
   }

@@ -68,6 +68,6 @@ export type ReplicateOutcome =
   | 'starts-earlier'
   /** A batch has an earlier epoch than this log, although the leader has found no divergence. It was not appended. */
   | 'earlier-epoch'
-  /** The leader has found no divergence, but the last epoch of this log may be corrupt. Nothing was appended. */
-  | 'unproven-epoch'
+  /** The leader has found no divergence, but this log must be compared first. Nothing was appended. */
+  | 'unproven'
   | 'storage-failed';

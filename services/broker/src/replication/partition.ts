@@ -340,6 +340,8 @@ export class Partition {
     this.#options.gate.start.followerFetched(this.log, this.followerLogStarts);
     if (request.logStartOffset < this.log.logStartOffset)
       this.#options.gate.start.compare(this.log, request.brokerId, request.logStartOffset);
+    else if (request.logStartOffset > this.log.logStartOffset)
+      this.#options.gate.start.catchUp(this.log, this.followerLogStarts);
     return result;
   }
 

@@ -13,6 +13,7 @@ import {
 } from './directory-set.ts';
 import { assertDistinct, type FoundDirectory, missingMount, surveyDirectory } from './directory-survey.ts';
 import { reconcileLogs, type StorageParts } from './reconcile-logs.ts';
+import { quarantineSharedIds } from './shared-topic-ids.ts';
 
 /** Opens and recovers the data directories concurrently, and detects directories that were lost, added or returned. */
 export class DirectoryStartup {
@@ -31,6 +32,7 @@ export class DirectoryStartup {
     const found = options.several === undefined ? await this.#openOnly() : await this.#openAll();
     await this.#each(directories.online, (directory) => loadLogs(directory, registry, options));
     this.#assertUsable();
+    await quarantineSharedIds(this.#parts);
     const before = mergeDirectorySets(found.flatMap(({ set }) => set ?? []));
     const storageId = await this.#storageId(found, before);
     if (before === undefined && options.several === undefined) return storageId;

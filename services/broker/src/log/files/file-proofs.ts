@@ -51,6 +51,11 @@ export function isProofFile(name: string): boolean {
   return markPattern.test(name);
 }
 
+/** The name of the file to which a proof belongs; undefined for other names. */
+export function provenFileOf(name: string): string | undefined {
+  return markPattern.exec(name)?.[1];
+}
+
 function fileOf({ baseOffset }: Segment): string {
   return segmentName(baseOffset) + logSuffix;
 }

@@ -1,4 +1,5 @@
 import type { Disk } from '@naru/runtime';
+import { provenFileOf } from '../files/file-proofs.ts';
 import { MarkerFiles, offsetBefore } from '../files/marker-files.ts';
 import { segmentName } from '../segment/segment.ts';
 
@@ -23,8 +24,9 @@ export class AbortMark extends MarkerFiles {
 
   constructor(names: readonly string[], disk: Disk, directory: string) {
     super(disk, directory);
-    // If the marker file is missing, the first index shows that it must have existed.
+    // If the marker file is missing, the first index or its proof shows that it must have existed.
     const offsets = names
+      .map((name) => provenFileOf(name) ?? name)
       .map((name) => offsetBefore(abortMarkSuffix, name) ?? offsetBefore(transactionIndexSuffix, name))
       .filter((offset) => offset !== undefined);
     this.wasFound = offsets.length > 0;

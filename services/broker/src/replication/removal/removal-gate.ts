@@ -72,12 +72,14 @@ export class RemovalGate {
     if (wasDamaged) onDamageChanged();
   }
 
-  /** Deletes the logs of deleted topics that occupy the directory of this replica. Throws `StorageError`. */
+  /** Removes the logs of other topics that occupy the directory or the id of this replica. Throws `StorageError`. */
   async removePredecessors(name: LogName): Promise<void> {
     const { logs, image } = this.#context.options;
     for (const log of logs.findByName(name)) {
       if (log.topicId !== name.topicId && image().deletedTopicIds.has(log.topicId)) await this.removeReplica(log);
     }
+    // The directory of another topic can have this id, if it has a foreign `partition.metadata` (row 98).
+    if ((logs.get(name.topicId, name.partition)?.topic ?? name.topic) !== name.topic) await this.quarantine(name);
   }
 
   /** Moves the start of a log that a restore is downloading. The backup has its records. Throws `StorageError`. */

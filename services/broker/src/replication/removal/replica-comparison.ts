@@ -39,6 +39,8 @@ interface Sample {
   /** The leader has found no divergence in this log. */
   readonly isPrefix?: boolean;
   isAnswered?: true;
+  /** Another replica has the same batches. */
+  isConfirmed?: true;
 }
 
 interface Dispute {
@@ -92,7 +94,7 @@ export class ReplicaComparison {
     if (!this.#disputes.has(log)) await this.#compare(this.#sampleOf(log, digest, []));
   }
 
-  /** Compares the end of a log that the leader takes for a prefix of its own, although its last epoch is in doubt. */
+  /** Compares the end of a log that the leader takes for a prefix of its own, although there is reason for doubt. */
   async contradicted(log: PartitionLog): Promise<void> {
     await this.#compareEnd(log, true);
   }
@@ -133,6 +135,9 @@ export class ReplicaComparison {
       const isFollower = state !== undefined && state.leader !== noLeader && state.leader !== this.#options.brokerId;
       return isFollower && (replicas.length === 2 || this.#nowMs >= deadlineMs);
     });
+    // Batches that compaction has changed cannot be compared, and may come from a compacted log of another partition.
+    if (isPrefix && log.hasUnprovenSegment && sample.isAnswered && !sample.isConfirmed)
+      condemn(log, { reason: 'has a segment without its proof, and no other replica confirms its end' });
     return sample.isAnswered === true;
   }
 
@@ -226,7 +231,9 @@ export class ReplicaComparison {
     if (other === undefined) return 'unknown';
     sample.isAnswered = true;
     const isPrefix = sample.isPrefix || (sample.isChallenge && isContinued(log.leaderEpochs.entries, own, other));
-    return compareRange(range, own, other, isPrefix);
+    const testimony = compareRange(range, own, other, isPrefix);
+    if (testimony === 'same' && range.offset < range.endOffset) sample.isConfirmed = true;
+    return testimony;
   }
 
   get #nowMs(): number {

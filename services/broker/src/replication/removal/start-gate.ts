@@ -117,6 +117,11 @@ export class StartGate implements CleanupGate {
     if (dispute !== undefined) withheld.set(log, { reason: dispute });
     else if (withheld.get(log)?.retry === undefined) withheld.delete(log);
     if (end <= this.#expiry.startOf(log)) return this.#completeRecord(log);
+    this.#expireBefore(log, end);
+  }
+
+  #expireBefore(log: PartitionLog, end: number): void {
+    const state = this.#stateOf(log);
     state.isExpiring = true;
     // Not awaited, so that the deletions of many logs share a write.
     void this.#logFailure(log, this.deleteBefore(log, end, 'retention')).then(() => {
@@ -210,6 +215,21 @@ export class StartGate implements CleanupGate {
     if (other === undefined || !isAlive(this.#options.image(), other)) return;
     const reason = `the log starts at ${offset} without a recorded deletion, and that of broker ${otherId} at ${otherStart}`;
     log.reportDamage({ offset: log.logEndOffset, file, position: 0, reason });
+  }
+
+  /**
+   * Called on a leader whose follower starts later. A leader that has lost the files of its log start would serve
+   * deleted records for good. It repeats a recorded deletion that two other members have performed (row 78).
+   */
+  catchUp(log: PartitionLog, starts: FollowerLogStarts): void {
+    const { uncleanEpoch, uncomparedEpoch } = this.#context.partitionOf(log)?.state ?? {};
+    // After a loss, new records can have offsets below the recorded start.
+    if ((uncleanEpoch ?? uncomparedEpoch) !== undefined || !log.config['flush.before.ack']) return;
+    if (this.#stateOf(log).isExpiring || this.#isTiered(log)) return;
+    const others = this.#startsInSync(log, starts);
+    const highWatermark = this.#options.highWatermarkOf(log) ?? 0;
+    const end = permittedStart(Math.min(highWatermark, ...others), this.#context.recordedStart(log).retained);
+    if (others.length >= 2 && end > log.logStartOffset) this.#expireBefore(log, end);
   }
 
   /** Starts the record after an upgrade or a restore, and keeps it current for the later replicas of a single one. */
