@@ -17,6 +17,10 @@ export const damageKinds = [
 ] as const;
 export type DamageKind = (typeof damageKinds)[number];
 
+/** The errors with which a broker refuses a directory that has lost too many copies of its identity. */
+export const unidentifiedDirectory =
+  /is not the meta.properties of a broker|but no meta.properties|belongs to (cluster|broker)|are copies of the directory/;
+
 /** The subject of one damage case: a file, a directory, or all files of one or two types. */
 export interface Target {
   readonly name: string;

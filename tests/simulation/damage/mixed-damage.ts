@@ -5,7 +5,8 @@
  * A *step* such as `deleted:/data/events-0/*.proof` damages all files of a type in one directory, or with an index such
  * as `[-1]` only one of them. The path of a case is a seed such as `1-23`, or its steps joined by `+`.
  */
-import { type DiskImage, SeededRandom } from '@naru/runtime/simulated';
+import { batchHeaderBytes, batchLayout } from '@naru/record';
+import { type DiskImage, type ImageEntry, SeededRandom } from '@naru/runtime/simulated';
 import { dataDirectories } from './cases.ts';
 import {
   type Backups,
@@ -15,6 +16,7 @@ import {
   damageKinds,
   directoryOf,
   typeOf,
+  unidentifiedDirectory,
   withEpochBit,
 } from './file-damage.ts';
 import { victimId } from './history.ts';
@@ -75,7 +77,7 @@ export class MixedDamage {
     const { disk } = machines.node(this.#victim);
     disk.restore(withSteps(disk.image(), backups, this.#steps, (text) => machines.runLog.write('CASE', text)));
     if (this.#unidentified.length === 0) return;
-    machines.expectedExit = /is not the meta.properties of a broker|belongs to (cluster|broker)|are copies of the dir/;
+    machines.expectedExit = unidentifiedDirectory;
     machines.onExpectedExit = () => this.#replaceDisks();
   }
 
@@ -127,9 +129,27 @@ function withSteps(
     const result = bit
       ? paths.reduce((each, path) => withEpochBit(each, path, Number(bit)), image)
       : damaged(image, { name: type, paths, kinds: [kind] }, kind, backups);
+    // The fault model names a log that passes every local check. Only the journal can expose such a segment.
+    const isHidden =
+      kind === 'foreign' &&
+      type.endsWith('.log') &&
+      paths.some((path) => startsAlike(image.get(path), result.get(path)));
+    if (isHidden && steps.some((other) => other.includes('.journal'))) return image;
     log(`${step}: ${changedPaths(image, result).join(' ')}`);
     return result;
   }, before);
+}
+
+function startsAlike(...entries: readonly (ImageEntry | undefined)[]): boolean {
+  const [a, b] = entries.map((entry) =>
+    entry?.kind === 'file' ? entry.bytes.subarray(batchLayout.crc, batchHeaderBytes) : undefined,
+  );
+  return (
+    a?.length === batchHeaderBytes - batchLayout.crc &&
+    b !== undefined &&
+    entries[0] !== entries[1] &&
+    Buffer.compare(a, b) === 0
+  );
 }
 
 /** Removes steps for as long as the rest still fails. */

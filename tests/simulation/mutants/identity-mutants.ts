@@ -19,6 +19,7 @@ export const identityMutants: readonly Mutant[] = [
     ],
   ]),
   ...mutantsOf('row 98', `${broker}log/foreign-files.test.ts`, [
+    ['share-a-topic-id', 'log/directories/directory-startup.ts', 'await quarantineSharedIds(this.#parts);', ''],
     [
       'continue-another-history',
       'log/journal/journal-replay.ts',
@@ -127,7 +128,6 @@ export const identityMutants: readonly Mutant[] = [
       "if (this.#history === 'unknown') this.#history = 'diverged';",
       '',
     ],
-    ['share-a-topic-id', 'log/directories/directory-startup.ts', 'await quarantineSharedIds(this.#parts);', ''],
     [
       'open-the-log-of-another-topic',
       'replication/removal/removal-gate.ts',

@@ -1,5 +1,7 @@
+import type { SimulatedNode } from '@naru/runtime/simulated';
 import type { Backup } from '../backup/backup.ts';
 import { backupFaults } from '../backup/faults.ts';
+import { unidentifiedDirectory } from '../damage/file-damage.ts';
 import { procedureFaults } from '../procedures/faults.ts';
 import { queueFaults } from '../queues/faults.ts';
 import type { Queue } from '../queues/queue.ts';
@@ -72,6 +74,18 @@ export class FaultScript {
     this.#backup = actors.backup;
     this.members = new QuorumMembers(world);
     this.atlas = new FaultAtlas(pick(world.brokerIds, world.sim.random.fork('atlas')));
+    world.onEnding = (node, text) => this.#emptyIfUnidentified(node, text);
+  }
+
+  /** Several faults before one start can destroy all copies of a directory's identity. The operator then empties it. */
+  #emptyIfUnidentified({ name, disk }: SimulatedNode, text: string): void {
+    const [directory] = /^\/data2?/.exec(text) ?? [];
+    const wasDamaged = name === this.atlas.host && this.atlas.damaged.has(`${directory}/log-manifest`);
+    if (!wasDamaged || !unidentifiedDirectory.test(text)) return;
+    const [image, isRemoved] = [disk.image(), (path: string): boolean => path.startsWith(`${directory}/`)];
+    for (const path of image.keys()) if (isRemoved(path)) this.atlas.damaged.add(path);
+    disk.restore(new Map([...image].filter(([path]) => !isRemoved(path))));
+    this.#runLog.write('FAULT', `the operator empties ${directory} of ${name}`);
   }
 
   schedule(faults: readonly Fault[]): void {

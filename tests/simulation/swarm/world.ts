@@ -97,6 +97,8 @@ export class World {
   readonly #coordinators = new Map<number, Coordinator>();
   /** The reasons why nodes exited on their own, for error messages. */
   readonly endings: string[] = [];
+  /** Called when such a node is down, before it is restarted. */
+  onEnding: ((node: SimulatedNode, text: string) => void) | undefined;
   /** Coordinators whose disks have failed a sync. The missing entries may be noticed at any start. */
   readonly forgetful = new Set<string>();
   /** Machines on which the supervisor must not restart the node, because the run decides when it starts. */
@@ -354,6 +356,7 @@ export class World {
       this.#runLog.write(node.name, `ended by itself: ${text}`);
       node.crash();
       this.#ended(node);
+      this.onEnding?.(node, text);
       this.sim.at(restartAfterMs, () => {
         if (!this.#heldDown.has(node)) this.start(node.name);
       });

@@ -145,3 +145,29 @@ test.each([true, false])('the snapshot of a release without proofs is adopted (f
   });
   expect((await world.afterPowerLoss(log)).producers.knows(7)).toBe(true);
 });
+
+test.each([
+  { lost: ['.topicid'], kept: ['own'] },
+  { lost: ['.topicid', 'log-manifest'], kept: ['own'] },
+  { lost: ['.topicid', 'log-manifest', '.proof'], kept: [] },
+])(
+  'a log with the partition.metadata of another topic does not replace that log, without $lost',
+  async ({ lost, kept }) => {
+    const world = new JournalWorld();
+    await world.start();
+    const own = await world.leasedLog('own');
+    await world.leasedLog('stranger');
+    const { disk } = world.node;
+    const found = await restarted(world, own, () => {
+      disk.writeAtRest(
+        world.path('partition.metadata', 'stranger'),
+        disk.contentOf(world.path('partition.metadata', 'own')),
+      );
+      disk.restore(new Map([...disk.image()].filter(([path]) => !lost.some((suffix) => path.endsWith(suffix)))));
+    });
+    expect([...world.manager.logs].map(({ topic }) => topic)).toEqual(kept);
+    expect(found?.logEndOffset).toBe(kept.length > 0 ? own.logEndOffset : undefined);
+    const missing = [...world.manager.missing].map(({ topic }) => topic);
+    expect([...kept, ...missing.sort()]).toEqual(['own', 'stranger']);
+  },
+);

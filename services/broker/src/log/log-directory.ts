@@ -13,6 +13,7 @@ import {
   orphanedDirectoryId,
   readIdentity,
   restoreIdentity,
+  unidentifiedFix,
 } from './files/directory-identity.ts';
 import { LogManifest } from './files/log-manifest.ts';
 import { classifyName, deletedName, partitionDirectoryName, strayName } from './files/partition-directory.ts';
@@ -164,7 +165,10 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
       (name) => classifyName(name).kind === 'partition' && !options.isListedElsewhere?.(name),
     );
     if (partitions.length > 0 && (owner !== undefined || !(await hasTopicIdMark(disk, path, partitions)))) {
-      throw new StorageError('foreign-directory', `${path} contains ${partitions[0]} but no meta.properties`);
+      throw new StorageError(
+        'foreign-directory',
+        `${path} contains ${partitions[0]} but no meta.properties; ${unidentifiedFix}`,
+      );
     }
     for (const name of partitions) {
       const quarantined = await renameDirectory(options, name, 'stray');

@@ -14,6 +14,8 @@ export interface DirectoryIdentity {
   readonly directoryId: string;
 }
 
+export const unidentifiedFix = 'restore that file, or empty the directory if its partitions have other replicas';
+
 const idPattern = /^[A-Za-z0-9_-]{22}$/;
 const markSuffix = '.directoryid';
 
@@ -43,8 +45,10 @@ export async function readIdentity(disk: Disk, directory: string): Promise<Direc
   const marked = markedIn(await disk.list(directory));
   const isIdKnown = marked !== undefined || idPattern.test(directoryId);
   if (values.get('version') !== '1' || !Number.isSafeInteger(brokerId) || !clusterId || !isIdKnown) {
-    const fix = marked && `; write version=1, broker.id, cluster.id and directory.id=${marked} into it, each on a line`;
-    throw new StorageError('unreadable', `${path} is not the meta.properties of a broker${fix ?? ''}`);
+    const fix = marked
+      ? `write version=1, broker.id, cluster.id and directory.id=${marked} into it, each on a line`
+      : unidentifiedFix;
+    throw new StorageError('unreadable', `${path} is not the meta.properties of a broker; ${fix}`);
   }
   return { brokerId, clusterId, directoryId };
 }
