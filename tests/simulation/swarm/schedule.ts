@@ -325,7 +325,8 @@ export function drawSlowFaults(random: SeededRandom, firstId: number, faultsMs: 
 
 /** The duration is the time for which the old process or disk stays away. */
 export function drawProcedures(random: SeededRandom, firstId: number, faultsMs: number): readonly Fault[] {
-  return ([...procedureKinds, 'replace-broker', 'copy-broker'] as const)
+  // A restore needs an older copy of the disk, and a move needs a second directory, so they often have no effect.
+  return ([...procedureKinds, 'replace-broker', 'copy-broker', 'restore-broker', 'move-files'] as const)
     .filter(() => random.chance(0.5))
     .map((kind, index) => ({
       id: firstId + index,

@@ -18,7 +18,7 @@ export function seedOfCode(): number {
 }
 
 /**
- * A seed with slow hosts follows every sixth seed, one with procedures every seventh, one with a share group every
+ * A seed with slow hosts follows every sixth seed, one with procedures every fourth, one with a share group every
  * eighth, one with a backup every tenth, and one with scheduled records every twelfth. These are consecutive too, so
  * that all weathers occur.
  */
@@ -31,7 +31,7 @@ export function* consecutiveSeeds(
     yield { id: first + played - 1, transactions };
     if (first > queueSeedsBase) continue;
     if (played % 6 === 0) yield { id: slowSeedsBase + Math.floor((first + played) / 6), transactions };
-    if (played % 7 === 0) yield { id: procedureSeedsBase + Math.floor((first + played) / 7), transactions };
+    if (played % 4 === 0) yield { id: procedureSeedsBase + Math.floor((first + played) / 4), transactions };
     if (played % 8 === 0) yield { id: queueSeedsBase + Math.floor((first + played) / 8), transactions };
     if (played % 10 === 0) yield { id: backupSeedsBase + Math.floor((first + played) / 10), transactions };
     if (played % 12 === 0) yield { id: reminderSeedsBase + Math.floor((first + played) / 12), transactions };
