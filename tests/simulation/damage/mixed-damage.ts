@@ -140,6 +140,7 @@ function withSteps(
   }, before);
 }
 
+/** Whether two different segments begin with the same batch. */
 function startsAlike(...entries: readonly (ImageEntry | undefined)[]): boolean {
   const [a, b] = entries.map((entry) =>
     entry?.kind === 'file' ? entry.bytes.subarray(batchLayout.crc, batchHeaderBytes) : undefined,

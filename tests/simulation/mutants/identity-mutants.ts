@@ -125,7 +125,7 @@ export const identityMutants: readonly Mutant[] = [
     [
       'compare-only-before-a-truncation',
       'replication/partition-follower.ts',
-      "if (this.#history === 'unknown') this.#history = 'diverged';",
+      'this.#isUncompared ||= this.#log.logEndOffset === this.#recoveredEndOffset;',
       '',
     ],
     [
@@ -163,8 +163,8 @@ export const identityMutants: readonly Mutant[] = [
     [
       'follow-with-an-unproven-epoch',
       'replication/partition-follower.ts',
-      "if (this.#history === 'diverged' || this.#log.unprovenFrom !== undefined) return 'unproven';",
-      "if (this.#history === 'diverged' || this.#log.hasUnprovenSegment) return 'unproven'; this.#replica.acceptSegments();",
+      "if (this.#isUncompared || this.#log.unprovenFrom !== undefined) return 'unproven';",
+      "if (this.#isUncompared || this.#log.hasUnprovenSegment) return 'unproven'; this.#replica.acceptSegments();",
     ],
   ]),
   ...mutantsOf('row 99', 'tests/simulation/storage/differing-replicas.test.ts', [

@@ -29,13 +29,15 @@ export class PartitionFollower {
   readonly #log: PartitionLog;
   readonly #options: PartitionFollowerOptions;
   #isBehind = false;
-  /** A log that `diverged` when it was opened could not be compared with the others before its truncation (row 99). */
-  #history: 'unknown' | 'diverged' | 'continued' = 'unknown';
+  readonly #recoveredEndOffset: number;
+  /** The recovered log has diverged, so the comparison after the restart could not decide (row 99). */
+  #isUncompared = false;
 
   constructor(replica: LocalReplica, options: PartitionFollowerOptions) {
     this.#replica = replica;
     this.#log = options.log;
     this.#options = options;
+    this.#recoveredEndOffset = options.log.logEndOffset;
   }
 
   /** Whether the leader has responded since the given time, and this replica had all committed records then. */
@@ -47,8 +49,7 @@ export class PartitionFollower {
   /** Appends the response of the leader `followed` to a fetch from `fetchOffset`. */
   replicate(followed: FollowedLeader, fetchOffset: number, response: LeaderResponse): ReplicateOutcome {
     if (!this.#isCurrent(followed) || this.#log.logEndOffset !== fetchOffset) return 'ignored';
-    if (this.#history === 'diverged' || this.#log.unprovenFrom !== undefined) return 'unproven';
-    this.#history = 'continued';
+    if (this.#isUncompared || this.#log.unprovenFrom !== undefined) return 'unproven';
     let outcome: ReplicateOutcome = 'appended';
     try {
       this.#log.followerAppender.followRemovals(response.removedBelow ?? 0);
@@ -94,7 +95,7 @@ export class PartitionFollower {
    */
   truncateAtDivergence(followed: FollowedLeader, leaderEnd: EpochEnd, isSuperseded: boolean): Promise<boolean> {
     const to = truncationPoint(leaderEnd, this.#replica.logView.endOf(leaderEnd.epoch), this.#log.logStartOffset);
-    if (this.#history === 'unknown') this.#history = 'diverged';
+    this.#isUncompared ||= this.#log.logEndOffset === this.#recoveredEndOffset;
     return this.#remove('truncate', followed, to, isSuperseded);
   }
 
@@ -138,8 +139,10 @@ export class PartitionFollower {
 
   /** Foreign or corrupt batches can have epochs that the leader has too, so the absence of a divergence is no proof. */
   async prove(): Promise<boolean> {
-    await this.#options.gate.comparison.contradicted(this.#log);
-    this.#history = 'continued';
+    const { comparison } = this.#options.gate;
+    // The leader may change meanwhile, so other epochs count against a log only if it is in doubt anyway.
+    await (this.#log.unprovenFrom === undefined ? comparison.truncated(this.#log) : comparison.contradicted(this.#log));
+    this.#isUncompared = false;
     if (this.#log.state.kind === 'open') this.#replica.acceptSegments();
     return true;
   }

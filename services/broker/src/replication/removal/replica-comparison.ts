@@ -94,6 +94,11 @@ export class ReplicaComparison {
     if (!this.#disputes.has(log)) await this.#compare(this.#sampleOf(log, digest, []));
   }
 
+  /** Repeats the comparison after a restart for the part of the log that a truncation has left. */
+  async truncated(log: PartitionLog): Promise<void> {
+    await this.#compareEnd(log);
+  }
+
   /** Compares the end of a log that the leader takes for a prefix of its own, although there is reason for doubt. */
   async contradicted(log: PartitionLog): Promise<void> {
     await this.#compareEnd(log, true);
