@@ -72,6 +72,18 @@ const rows: readonly Row[] = [
     'mixed',
     'oldest:/data/log-manifest+oldest:/data/events-1/*.txnindex+deleted:/data/events-1/*.firstabort',
   ],
+  [
+    'broker',
+    'working',
+    'first',
+    'mixed',
+    [
+      'cut-cleanly:/data/dlq.queue-0/*.log',
+      'epoch-bit0:/data/dlq.queue-0/*.log',
+      'flipped-middle:/data/dlq.queue-0/leader-epoch-checkpoint',
+      'deleted:/data/journal-format-03/*.journal',
+    ].join('+'),
+  ],
   ['host', 'killed', 'last', 'older', 'diverged:b1:*.log'],
   ['host', 'killed', 'last', 'older', 'rolled:b1:*.snapshot'],
   ['host', 'killed', 'last', 'clock', 'ahead'],

@@ -147,6 +147,14 @@ export const identityMutants: readonly Mutant[] = [
       '',
     ],
   ]),
+  ...mutantsOf('row 66', 'tests/simulation/damage/damage-sweep.test.ts', [
+    [
+      'confirm-an-epoch-by-a-corrupt-checkpoint',
+      'log/epoch-recovery.ts',
+      'this.#isDiscredited = !this.#epochs.wasVerified;',
+      '',
+    ],
+  ]),
   ...mutantsOf('row 66', 'tests/simulation/storage/corrupt-epochs.test.ts', [
     [
       'elect-an-unproven-epoch',

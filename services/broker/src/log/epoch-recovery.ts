@@ -25,6 +25,8 @@ export class EpochRecovery {
   /** The batches that begin a leader epoch that neither the checkpoint nor a marker file has. */
   readonly #unconfirmed: BatchHeader[] = [];
   #disagrees = false;
+  /** The checkpoint has no valid checksum and differs from a batch, so it confirms no other batch. */
+  #isDiscredited = false;
   /** The first batch beyond the synced part that differs from a verified checkpoint. */
   #suspect: BatchHeader | undefined;
   #isSuspectRejected = false;
@@ -42,6 +44,7 @@ export class EpochRecovery {
     if (this.#refutesSuspect(header)) return 'the preceding batch has a wrong leader epoch';
     const known = this.#epochs.epochOf(baseOffset);
     if (known !== epoch && known !== -1) {
+      this.#isDiscredited = !this.#epochs.wasVerified;
       const isSynced = header.lastOffset < this.#bounds.syncedEnd;
       const isVerified = baseOffset < this.#bounds.verifiedEnd;
       // An earlier recovery has cut the checkpoint after a damaged batch, so the next batch can no longer refute it.
@@ -52,7 +55,8 @@ export class EpochRecovery {
       else if (isVerified && !this.#isMarked(header)) this.#suspect ??= header;
     }
     if (epoch === last) return undefined;
-    const isConfirmed = this.#epochs.epochOf(header.lastOffset) === epoch || this.#isMarked(header);
+    const isConfirmed =
+      (this.#epochs.epochOf(header.lastOffset) === epoch && !this.#isDiscredited) || this.#isMarked(header);
     if (!isConfirmed && epoch > 0) this.#unconfirmed.push(header);
     this.#seen.push({ epoch, startOffset: baseOffset });
     return undefined;
