@@ -108,6 +108,9 @@ export class CompactionChecker {
         }
       }
     }
+    // A follower that is catching up can lack a record whose successor its leader has yet to send.
+    for (const [offset, { key, hasNoEffect }] of replica.isLeader ? [] : committed)
+      if (offset >= replica.log.logEndOffset && !hasNoEffect) newest.set(key, offset);
     this.#checkKept(name, committed, { found, newest, end });
   }
 
