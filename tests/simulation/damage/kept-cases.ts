@@ -84,6 +84,13 @@ const rows: readonly Row[] = [
       'deleted:/data/journal-format-03/*.journal',
     ].join('+'),
   ],
+  [
+    'broker',
+    'powerless',
+    'last',
+    'mixed',
+    'flipped-middle:/data/table-0/*.log[2]+deleted:/data/table-0/*.journalid+flipped-middle:/data/table-0/compacted',
+  ],
   ['host', 'killed', 'last', 'older', 'diverged:b1:*.log'],
   ['host', 'killed', 'last', 'older', 'rolled:b1:*.snapshot'],
   ['host', 'killed', 'last', 'clock', 'ahead'],

@@ -108,6 +108,14 @@ export const lostFileMutants: readonly Mutant[] = [
     ...removals,
   },
   {
+    name: 'permit-every-gap-after-a-lost-record',
+    file: `${log}segment/compaction-mark.ts`,
+    line: 'content.gapsBelow = evidence.committedOffset;',
+    wrong: 'content.gapsBelow = Number.MAX_SAFE_INTEGER;',
+    ...lostFiles,
+    test: `${log}segment/gap-check.test.ts`,
+  },
+  {
     name: 'take-a-corrupt-base-offset-for-a-gap',
     file: `${log}segment/offset-check.ts`,
     line: "return applies && recorded.offsetsSum !== this.#sum ? 'a batch has a corrupt base offset' : overlap;",

@@ -78,9 +78,10 @@ export class CompactionMark {
     const mark = new CompactionMark(disk, directory, content);
     mark.#isSet = bytes !== undefined || evidence.removedBelow !== undefined;
     if (mark.#isSet && stored === undefined) {
-      // Without a record of the compaction, the worst case is assumed.
+      // Without a record of the compaction, the worst case is assumed. But a gap beyond every checkpoint may be a
+      // corrupt base offset, with which the log would win an election.
       content.removedBelow = evidence.removedBelow ?? evidence.committedOffset;
-      content.gapsBelow = Number.MAX_SAFE_INTEGER;
+      content.gapsBelow = evidence.committedOffset;
       mark.#change = 'optional';
     }
     content.removedBelow = Math.max(content.removedBelow, evidence.removedBelow ?? 0);

@@ -54,6 +54,15 @@ test.each([...baseOffsets.keys()])('a flipped bit in the base offset of batch %i
   }
 });
 
+test.each(['', 'damaged'])("a file `compacted` with the content '%s' does not permit every gap", async (content) => {
+  const world = await killedLog();
+  const { path, position } = placeOf(world, 8);
+  world.node.disk.flipBit(path, 8 * position + 16);
+  world.node.disk.writeAtRest(world.path('compacted'), Buffer.from(content));
+  const log = await world.open();
+  expect(log.logEndOffset).toBeLessThanOrEqual(endOffset);
+});
+
 test('a torn header does not discard the batch before it', async () => {
   const world = await killedLog();
   const { path, position } = placeOf(world, 8);
