@@ -240,6 +240,14 @@ export const coordinatorMutants: readonly Mutant[] = [
     test: 'services/coordinator/src/slow-sessions.simulation.test.ts',
   },
   {
+    name: 'answer-a-ping-after-the-writes',
+    file: 'services/coordinator/src/listeners/session-stream.ts',
+    line: 'if (this.#owesPong) {',
+    wrong: 'if (this.#owesPong && this.#queue.length === 0) {',
+    guard: 'liveness',
+    test: 'services/coordinator/src/slow-sessions.simulation.test.ts',
+  },
+  {
     name: 'register-twice-at-once',
     file: 'services/broker/src/metadata/membership.ts',
     line: 'publisher.attach(session);',

@@ -9,5 +9,4 @@ export type Slot =
   | { readonly kind: 'write'; propose: (() => void) | undefined; response: Response | undefined }
   | { readonly kind: 'close'; propose: (() => void) | undefined; response: Response | undefined }
   | { readonly kind: 'read'; readonly xid: number; readonly request: ReadRequest; ready: boolean }
-  | { readonly kind: 'watch'; readonly feed: WatchFeed; ready: boolean }
-  | { readonly kind: 'pong' };
+  | { readonly kind: 'watch'; readonly feed: WatchFeed; ready: boolean };

@@ -27,9 +27,9 @@ describe('order within a session', () => {
     const before = node.log.proposed.length;
     await client.say(create(1, '/a'), set(2, '/a', 'x'), ping, set(3, '/a', 'y'));
     expect(node.log.proposed.length - before).toBe(3);
-    expect(client.cases).toEqual([]);
+    expect(client.cases, 'a ping does not wait for a commit').toEqual(['pong']);
     await commitAll();
-    expect(client.cases).toEqual(['result 1', 'result 2', 'pong', 'result 3']);
+    expect(client.cases).toEqual(['pong', 'result 1', 'result 2', 'result 3']);
   });
 
   test('a read sees every write before it and no write after it', async () => {

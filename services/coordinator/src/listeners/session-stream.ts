@@ -67,6 +67,7 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
   #paused = false;
   /** A watch snapshot waits for the connection to drain. */
   #awaitsDrain = false;
+  #owesPong = false;
   /** The members that the client knows. */
   #sentAddresses: string | undefined;
 
@@ -121,7 +122,7 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
   #onRequest(message: wire.SessionRequest['message']): void {
     switch (message?.$case) {
       case 'ping':
-        this.#queue.push({ kind: 'pong' });
+        this.#owesPong = true;
         return;
       case 'operation':
         this.#onOperation(message.value);
@@ -318,9 +319,16 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
 
   // Responses
 
-  /** Responds to the completed requests at the head of the queue. */
+  /**
+   * Responds to the completed requests at the head of the queue. A ping waits for no request, because the client would
+   * take a slow commit for a broken link, and would then need another slow commit to keep its session.
+   */
   #pump(): void {
     while (this.#state === 'attached' && !this.#services.expiry.isExpiring(this.#session)) {
+      if (this.#owesPong) {
+        this.#owesPong = false;
+        this.#stream.send(pong(this.#services.machine.tree.zxid, this.#changedQuorum()));
+      }
       const slot = this.#queue.first;
       if (slot === undefined || !this.#respondTo(slot)) break;
       this.#queue.shift();
@@ -335,9 +343,6 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
   /** Returns false if the request is not complete yet. */
   #respondTo(slot: Slot): boolean {
     switch (slot.kind) {
-      case 'pong':
-        this.#stream.send(pong(this.#services.machine.tree.zxid, this.#changedQuorum()));
-        return true;
       case 'write':
         if (slot.response === undefined) return false;
         this.#stream.send(slot.response);
@@ -371,7 +376,6 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
   #proposeDeferred(): void {
     for (const slot of this.#queue) {
       if (slot.kind === 'read' || slot.kind === 'watch') return;
-      if (slot.kind === 'pong') continue;
       const { propose } = slot;
       slot.propose = undefined;
       propose?.();
