@@ -31,7 +31,7 @@ async function moveToOtherDisks(operator: Operator, cluster: Cluster): Promise<v
     await host.must(`mknod ${node} b ${numbers}; mkdir -p /dev/disk/by-id; ln -s ${node} ${device}`);
   }
   // Ansible warns when it creates this directory for the change of /etc/fstab.
-  await host.must('mkdir -p /root/.ansible/tmp');
+  await host.must('mkdir -p ~/.ansible/tmp');
   await operator.run(move, { format_disks: disks });
   await host.must('cp -a /data/naru/broker-2 /data/naru/disk1/; systemctl stop naru-broker@2');
   await operator.refuse('an outdated copy', move, using(disks), /broker-2 has data in \/data\/naru\/broker-2, but/);
