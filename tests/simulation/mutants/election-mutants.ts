@@ -83,6 +83,22 @@ export const electionMutants: readonly Mutant[] = [
     test: 'tests/simulation/controller/offline-brokers.test.ts',
   },
   {
+    name: 'forget-a-replica-in-an-offline-directory',
+    file: `${broker}controller/core/leader-election.ts`,
+    line: "return status === 'intact' || (status === 'offline' && !isUnconfirmed);",
+    wrong: "return status === 'intact';",
+    guard: 'row 8: liveness',
+    test: 'tests/simulation/storage/data-directories.test.ts',
+  },
+  {
+    name: 'wait-for-a-replica-in-an-offline-directory',
+    file: `${broker}controller/core/leader-election.ts`,
+    line: "return status === 'intact' || (status === 'offline' && !isUnconfirmed);",
+    wrong: "return status === 'intact' || status === 'offline';",
+    guard: 'row 8: liveness',
+    test: 'tests/simulation/storage/data-directories.test.ts',
+  },
+  {
     name: 'delete-records-after-an-unclean-election',
     file: `${broker}replication/core/truncation-rule.ts`,
     line: "if (election.uncleanEpoch > lastEpoch) return 'quarantine';",

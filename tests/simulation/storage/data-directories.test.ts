@@ -62,6 +62,37 @@ describe('a fault of one directory', () => {
     },
   );
 
+  describe('the last follower is in an offline directory', () => {
+    async function start() {
+      const stage = await DisksStage.start();
+      const { cluster } = stage;
+      cluster.crashBroker(3);
+      await stage.write(0);
+      const volume = cluster.node('b2').disk.volume('/a');
+      volume.fail();
+      stage.produce(0);
+      await stage.until(() => cluster.isrOf(topic, 0).length === 1);
+      return { stage, cluster, volume };
+    }
+
+    test('it leads after its restart if the leader has lost its log', async () => {
+      const { stage, cluster, volume } = await start();
+      await stage.restart(() => stage.disk.restore(new Map()));
+      cluster.crashBroker(2);
+      volume.heal();
+      for (const id of [2, 3]) await cluster.restartBroker(id);
+      await stage.expectWhole();
+    });
+
+    test('a restarted leader does not wait for it', async () => {
+      const { stage, cluster } = await start();
+      await stage.restart();
+      await cluster.restartBroker(3);
+      await stage.until(() => cluster.isrOf(topic, 0).length === 2, 3_000);
+      expect(cluster.isrOf(topic, 0)).toEqual([1, 3]);
+    });
+  });
+
   test('a broker starts with a full directory', async () => {
     const stage = await DisksStage.start();
     await stage.restart(() => stage.disk.volume('/a').fill());

@@ -396,14 +396,21 @@ function elected(
  * A damaged replica is not eligible, regardless of why it left the ISR. The last follower stays eligible even with
  * `min.insync.replicas=1`, because the leader may be dead too, although its session has not expired yet (row 79). A
  * leader that is alive empties the ELR at once, unless it waits for a replica that is set aside.
+ *
+ * A replica in an offline directory stays eligible like one on a stopped broker, because a restart can bring it back.
+ * An unconfirmed leader would wait for it in vain.
  */
 function elrBeside(
   candidate: Candidate,
   before: PartitionState,
   isr: readonly Member[],
+  isUnconfirmed = false,
   membersMin = Math.max(2, candidate.minIsr),
 ): readonly Member[] {
-  return nextElr(before, isr, membersMin).filter((member) => !isDamaged(candidate, member.brokerId));
+  return nextElr(before, isr, membersMin).filter(({ brokerId }) => {
+    const { status } = logOf(candidate, brokerId);
+    return status === 'intact' || (status === 'offline' && !isUnconfirmed);
+  });
 }
 
 /** Elects a leader whose log no follower has matched. If the log is damaged, the leader truncates it first. */
@@ -416,7 +423,7 @@ function electedAlone(
   const roles = {
     leader: leader.brokerId,
     isr: [leader],
-    elr: elrBeside(candidate, before, [leader], candidate.minIsr),
+    elr: elrBeside(candidate, before, [leader], true, candidate.minIsr),
     controllerEpoch: candidate.view.controllerEpoch,
     recoverTo: logOf(candidate, leader.brokerId).intactEnd?.endOffset,
   };
@@ -470,7 +477,7 @@ function shrink(candidate: Candidate, before: PartitionState, leader: Member): D
   const health = keepsOut ? candidate.health : undefined;
   const remaining = remainingIsr(candidate, before, leader);
   const isr = health === undefined ? remaining : withoutImpaired(health, { leader, isr: remaining });
-  const elr = elrBeside(candidate, before, isr);
+  const elr = elrBeside(candidate, before, isr, before.isUnconfirmed);
   const { controllerEpoch } = candidate.view;
   if (before.recoverTo !== undefined && !isDamaged(candidate, leader.brokerId)) {
     return { state: change.endRecovery(before, controllerEpoch), reason: 'recovered' };
