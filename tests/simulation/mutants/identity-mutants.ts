@@ -236,6 +236,14 @@ export const identityMutants: readonly Mutant[] = [
       '',
     ],
   ]),
+  ...mutantsOf('row 78', 'tests/simulation/storage/removal.test.ts', [
+    [
+      'repeat-a-deletion-after-a-loss',
+      'replication/removal/start-gate.ts',
+      "if ((uncleanEpoch ?? uncomparedEpoch) !== undefined || !log.config['flush.before.ack']) return;",
+      '',
+    ],
+  ]),
   ...mutantsOf('row 100', 'tests/simulation/storage/destruction.test.ts', [
     [
       'delete-a-topic-by-its-name',

@@ -194,3 +194,18 @@ test('a follower behind an unrecorded log start quarantines its records, as soon
   await cluster.sim.runUntil(() => cluster.isrOf('t', 0).includes(2));
   expect([...disk.files()].filter(([path]) => /-stray.*log$/.test(path))).toEqual([[expect.any(String), sizeBytes]]);
 });
+
+test('after an unclean election below a recorded deletion, the replicas keep the new records', async () => {
+  const operator = await withRecords({ 'min.insync.replicas': 1, 'unclean.leader.election.enable': true });
+  const { cluster } = operator;
+  cluster.crashBroker(3);
+  for (const value of ['lost', 'lost', 'lost']) await operator.send('t', value);
+  await operator.admin((admin) => admin.deleteRecords([{ topic: 't', partition: 0, beforeOffset: 5n }]).orThrow());
+  for (const id of [1, 2]) cluster.crashBroker(id);
+  await cluster.restartBroker(3);
+  for (const value of ['d', 'e', 'f', 'g']) await operator.send('t', value);
+  for (const id of [1, 2]) await cluster.restartBroker(id);
+  await cluster.sim.runUntil(() => cluster.isrOf('t', 0).length === 3);
+  await cluster.sim.runFor(2_000);
+  expect(startsOf(operator)).toEqual([3, 3, 0]);
+});
