@@ -112,7 +112,13 @@ export class RestoredApplications {
       if (copiers.failure !== undefined) throw copiers.failure;
     };
     copiers.start();
-    await until(() => copiers.counts.commits > 6);
+    const faultsEndMs = sim.nowMs + 30_000;
+    const hasCopied = (): boolean => copiers.counts.commits > 6;
+    await until(() => hasCopied() || sim.nowMs > faultsEndMs);
+    // On a slow network, the faults can replace every copier before it commits.
+    copiers.pause();
+    copiers.resume();
+    await until(hasCopied);
     copiers.pause();
     await until(() => copiers.isSettled);
     await sim.runFor(100);
