@@ -71,3 +71,23 @@ describe('row 22: an unclean election takes the best log', () => {
     },
   );
 });
+
+test('a damaged log that is elected without a comparison keeps its later records in quarantine', async () => {
+  const options = { brokerConfig: { 'log.journal.bytes': 0 } };
+  const { cluster, sim, write, read, untilIsr } = await electionStage({ 'min.insync.replicas': '2' }, options);
+  await write(1);
+  cluster.crashBroker(3);
+  await untilIsr(2);
+  await write(4);
+  for (const id of [1, 2]) cluster.crashBroker(id);
+  const { disk } = cluster.node('b1');
+  const segment = `/data/${topic}-0/00000000000000000000.log`;
+  const sizeBytes = disk.contentOf(segment).length;
+  disk.flipBit(segment, 8 * Math.floor(0.59 * sizeBytes));
+  for (const id of [1, 3]) await cluster.restartBroker(id);
+  await sim.runUntil(() => cluster.leaderOf(topic, 0) === 1 && cluster.isrOf(topic, 0).includes(3));
+  expect(await read()).toEqual(['0', '1']);
+  expect([...disk.files()].filter(([path]) => /-stray.*log$/.test(path))).toEqual([
+    [expect.any(String), 0.6 * sizeBytes],
+  ]);
+});

@@ -166,6 +166,28 @@ test('one clock does not shorten min.compaction.lag.ms', async () => {
   expect(cluster.logOf(1, 't')?.sizeBytes).toBeLessThan(sizeBytes ?? 0);
 });
 
+test.each([
+  ['delete', 'compact'],
+  ['compact', 'delete'],
+])('log.cleanup.policy=%s on one broker removes nothing if the others have %s', async (own, others) => {
+  const config = { ...settings, 'log.cleaner.backoff.ms': 500, 'log.cleanup.policy': others };
+  const operator = await Operator.start(1, config);
+  const { cluster } = operator;
+  const set = { 'log.cleanup.policy': own };
+  await operator.admin((admin) =>
+    admin.incrementalAlterConfigs([{ resource: { type: 'broker', name: '1' }, set }]).orThrow(),
+  );
+  await operator.create('t', [[1, 2, 3]], { 'segment.ms': '100', 'retention.ms': own === 'delete' ? '1' : '-1' });
+  const producer = operator.client.producer();
+  for (const value of values) {
+    await cluster.sim.complete(producer.send({ topic: 't', key: own === 'delete' ? value : 'k', value }));
+    await cluster.sim.runFor(500);
+  }
+  await cluster.sim.runFor(10_000);
+  expect(cluster.logOf(1, 't')?.config['cleanup.policy']).toEqual([own]);
+  expect(await operator.read('t')).toEqual(values);
+});
+
 test('DeleteRecords times out while the deletion cannot be recorded', async () => {
   const operator = await withRecords();
   for (const id of operator.cluster.coordinatorIds) operator.cluster.crashCoordinator(id);

@@ -1,4 +1,4 @@
-import { batchLayout, readBatchHeader } from '@naru/record';
+import { batchLayout, readBatchHeader, setBaseOffset, setPartitionLeaderEpoch } from '@naru/record';
 import { expect, test } from 'vitest';
 import { EpochRecovery } from './epoch-recovery.ts';
 import { batch, LogWorld } from './testing/log-world.ts';
@@ -40,6 +40,31 @@ test.each([3, 4])('intact batches of epochs 3 and %i are kept after an older che
   expect(recovery.rejectLastBatch(3)).toBe(false);
   recovery.reconcile(0, 3);
   expect([0, 1, 2].map((offset) => leaderEpochs.epochOf(offset))).toEqual([2, 3, last]);
+});
+
+test('an epoch whose marker file cannot be created is proven once its batch is durable', async () => {
+  const world = new LogWorld('no-marker');
+  const log = await world.open();
+  const append = (offset: number, epoch: number): void => {
+    const bytes = batch(1);
+    setBaseOffset(bytes, 0, offset);
+    setPartitionLeaderEpoch(bytes, 0, epoch);
+    log.followerAppender.append(bytes, { fetchOffset: offset });
+  };
+  for (const offset of [0, 1]) {
+    append(offset, 0);
+    await world.complete(log.commit());
+  }
+  world.node.descriptors.openFilesMax = 0;
+  append(2, 1);
+  world.node.descriptors.openFilesMax = Number.POSITIVE_INFINITY;
+  expect(log.leaderEpochs.marks).not.toContainEqual({ epoch: 1, startOffset: 2 });
+  await world.complete(log.commit());
+  for (let restart = 0; restart < 2; restart++) {
+    world.node.losePower({ unsynced: 'lost' });
+    const { logEndOffset, latestEpoch, unprovenFrom } = await world.open();
+    expect([logEndOffset, latestEpoch, unprovenFrom]).toEqual([3, 1, undefined]);
+  }
 });
 
 async function crashedWithFlippedBit(segments: number[][], offset: number, bit: number): Promise<LogWorld> {

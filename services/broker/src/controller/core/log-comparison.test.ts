@@ -4,7 +4,8 @@ import { type Member, noLeader } from '../../metadata/partition-state.ts';
 import { updateRegistration } from '../../metadata/registration.ts';
 import { type ClusterModel, topicIdOf } from '../../metadata/testing/cluster-model.ts';
 import { replicaKey } from '../../metadata/znode-codecs.ts';
-import { damagedTo, decide, execute, ids, set, threeInSync } from './testing/planned-cluster.ts';
+import { decideWithin } from './leader-election.ts';
+import { damagedTo, decide, execute, ids, set, threeInSync, viewOf } from './testing/planned-cluster.ts';
 
 const minIsr = 2;
 
@@ -76,6 +77,34 @@ describe('an election among restarted members (row 66)', () => {
     await cluster.start(1, { ...endingAt(100, 260), hasWaited: true });
     await cluster.start(2, { ...endingAt(100), hasWaited: true });
     expect(decide(cluster, { minIsr })).toMatchObject({ reason: 'elected-uncompared', after: { leader: 2 } });
+  });
+
+  it('ends the wait of an unconfirmed leader whose eligible replicas have left again', async () => {
+    const { cluster } = await allKilled();
+    for (const id of [1, 2]) await cluster.start(id, { ...endingAt(100), hasWaited: true });
+    await execute(cluster, decide(cluster, { minIsr }));
+    const { state } = cluster.image.topics.get('t')?.partitions[0] ?? {};
+    await set(cluster, { ...state, elr: state?.elr.filter(({ brokerId }) => brokerId === 2) });
+    await cluster.start(3, { ...endingAt(10), hasWaited: true });
+    expect(decide(cluster, { minIsr })).toBeUndefined();
+    cluster.kill(2);
+    expect(decide(cluster, { minIsr })).toMatchObject({ reason: 'elected-uncompared', after: { leader: 1 } });
+  });
+
+  it('counts the log of a deleted topic as empty', async () => {
+    const { cluster, members } = await allKilled();
+    await set(cluster, { isr: Object.values(members), firstEpoch: 4 });
+    await cluster.start(1, endingAt(500, 3));
+    await cluster.start(2, endingAt(100, -1));
+    expect(decide(cluster, { minIsr })?.after.leader).toBe(2);
+  });
+
+  it('leaves no partition without a member when a reassignment removes replicas', async () => {
+    const { cluster, members } = await allKilled();
+    await set(cluster, { isr: [members[1]] as Member[] });
+    const topic = cluster.image.topics.get('t') ?? expect.unreachable();
+    expect(decideWithin(viewOf(cluster.image), topic, 0, [2, 3])).toBeUndefined();
+    expect(decideWithin(viewOf(cluster.image), topic, 0, [1, 3])?.isr).toEqual([members[1]]);
   });
 
   it('compares a log whose records were all deleted by its offset', async () => {
@@ -154,6 +183,18 @@ it('an unclean election keeps as many records as any live replica has intact (ro
   await fc.assert(property, { seed: 22, numRuns: 200 });
 });
 
+it.each([
+  ['is of a deleted topic', { firstEpoch: 3 }, endingAt(500, 2), endingAt(100, -1)],
+  ['ends in an abandoned epoch', { abandonedEpochs: [3, 3] as const }, endingAt(90, 3), endingAt(100, 2)],
+  ['leaves no room for further epochs', {}, endingAt(500, 2 ** 31 - 1), endingAt(0, -1)],
+])('an unclean election passes over a log that %s', async (_, state, first, second) => {
+  const { cluster, members } = await allKilled();
+  await set(cluster, { isr: [members[3]] as Member[], ...state });
+  await cluster.start(1, first);
+  await cluster.start(2, second);
+  expect(decide(cluster, { unclean: true })).toMatchObject({ reason: 'elected-unclean', after: { leader: 2 } });
+});
+
 describe('a follower that refuses to truncate its log (row 67)', () => {
   async function refuse(cluster: ClusterModel, brokerId: number, versionsAgo = 0): Promise<void> {
     const version = (cluster.image.topics.get('t')?.partitions[0]?.stateVersion ?? 0) - versionsAgo;
@@ -168,6 +209,23 @@ describe('a follower that refuses to truncate its log (row 67)', () => {
     await cluster.bounce(2, endingAt(100));
     await refuse(cluster, 2);
     expect(decide(cluster, { minIsr })?.after).toMatchObject({ leader: 2, isr: [{ brokerId: 2 }], elr: [] });
+  });
+
+  it('leaves the leadership to the other members of the ISR', async () => {
+    const { cluster, members } = await threeInSync();
+    await set(cluster, { leader: 1, isr: [members[1], members[2]] as Member[] });
+    await refuse(cluster, 3);
+    expect(decide(cluster, { minIsr })?.after).toMatchObject({ leader: 2, isr: [members[2]], elr: [] });
+  });
+
+  it('leads without a comparison if its release does not report its current log end', async () => {
+    const { cluster, members } = await threeInSync();
+    await set(cluster, { leader: 1, isr: [members[1] as Member] });
+    const self = { brokerId: 2, brokerEpoch: await cluster.bounce(2, endingAt(50)) };
+    await updateRegistration(cluster.sessions.get(2) ?? cluster.admin, self, (old) => ({ ...old, features: {} }));
+    await cluster.bounce(3, endingAt(100));
+    await refuse(cluster, 2);
+    expect(decide(cluster)).toMatchObject({ reason: 'elected-unclean', after: { leader: 2 } });
   });
 
   it('does not lead in place of an absent member', async () => {

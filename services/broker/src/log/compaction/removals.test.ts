@@ -116,3 +116,34 @@ test('a log that an earlier release has cleaned may have removals up to where it
   pair.leader = await pair.leaderWorld.open();
   await expect(pair.fetch()).rejects.toMatchObject({ code: 'damaged' });
 });
+
+test('a disk that fills at any event of a cleaning never removes a tombstone without a record of that', async () => {
+  for (let events = 0, isOver = false; !isOver; events++) {
+    const pair = await Pair.start();
+    const { leaderWorld: world, leader } = pair;
+    pair.append('deleted', null);
+    for (let pass = 0; pass < 2; pass++) {
+      await world.complete(world.manager.compact());
+      await world.simulation.runFor(1_500);
+      for (let i = 0; i < 8; i++) pair.append(`other ${i}`, 'v'.repeat(100));
+      await world.complete(leader.flush());
+    }
+    const table = tableOf(await recordsOf(world, leader));
+    const fullAt = world.simulation.eventCount + events;
+    const cleaning = world.manager.compact().then(() => {
+      isOver = world.simulation.eventCount <= fullAt;
+    });
+    await world.simulation.runUntil(() => isOver || world.simulation.eventCount >= fullAt);
+    world.node.disk.fillUpAfter(0);
+    await world.complete(cleaning);
+    expect(world.failures).toEqual([]);
+    world.node.losePower();
+    world.node.disk.fillUpAfter(Number.POSITIVE_INFINITY);
+    const log = await world.open();
+    const records = await recordsOf(world, log);
+    expect(tableOf(records)).toEqual(table);
+    const hasTombstone = records.some(({ key }) => key === 'deleted');
+    expect(hasTombstone || log.removedBelow > 2, `event ${events}`).toBe(true);
+    if (isOver) expect(hasTombstone).toBe(false);
+  }
+});

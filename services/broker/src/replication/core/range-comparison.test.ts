@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { reconcile } from './log-reconciliation.ts';
-import { isContinued } from './range-comparison.ts';
+import { compareRange, isContinued } from './range-comparison.ts';
 
 /** All logs of four records, as the epochs of their records. */
 const logs = [0, 1, 2, 3].reduce<number[][]>(
@@ -25,4 +25,13 @@ test('row 99: a log continues another one with other epochs exactly if it would 
       );
     }
   }
+});
+
+test('row 99: logs that agree on an epoch must agree on all earlier ones, unless one of them is compacted', () => {
+  const range = { offset: 8, endOffset: 10, probes: [4, 9] };
+  const own = { digest: 7, epochs: [1, 3], isCompacted: false };
+  const other = { ...own, epochs: [2, 3] };
+  expect(compareRange(range, own, other)).toEqual({ evidence: 'leader epoch 2 at offset 4' });
+  expect(compareRange(range, own, { ...other, isCompacted: true })).toBe('same');
+  expect(compareRange(range, { ...own, isCompacted: true }, other)).toBe('same');
 });

@@ -6,4 +6,5 @@ test('row 58: only a recorded removal that is newer than the log deletes a repli
   expect(reasonToRemove(log)).toBeUndefined();
   expect(reasonToRemove({ ...log, removedInEpoch: 4 })).toBeUndefined();
   expect(reasonToRemove({ ...log, removedInEpoch: 5 })).toMatch('reassignment');
+  expect(reasonToRemove({ ...log, isEmpty: true })).toMatch('empty');
 });
