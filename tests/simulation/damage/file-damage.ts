@@ -104,6 +104,8 @@ export function withEpochBit(image: DiskImage, path: string, bit: number): DiskI
   if (entry?.kind !== 'file' || !isSegment(entry.bytes)) return image;
   const bytes = Buffer.from(entry.bytes);
   const position = startOfLastItem(bytes) + batchLayout.partitionLeaderEpoch;
+  // An earlier step of a mixture may have cut off the epoch.
+  if (position + 4 > bytes.length) return image;
   bytes.writeInt32BE(bytes.readInt32BE(position) ^ (1 << bit), position);
   return new Map(image).set(path, { ...entry, bytes });
 }
