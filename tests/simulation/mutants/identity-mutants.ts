@@ -135,6 +135,12 @@ export const identityMutants: readonly Mutant[] = [
       '',
     ],
     [
+      'miss-a-log-with-a-corrupt-id',
+      'log/directories/reconcile-logs.ts',
+      '.find(({ topicId }) => wanted === undefined || topicId === wanted || isCorruptCopy(topicId, wanted));',
+      '.find(({ topicId }) => wanted === undefined || topicId === wanted);',
+    ],
+    [
       'overlook-the-proof-of-an-index',
       'log/transactions/abort-mark.ts',
       '.map((name) => provenFileOf(name) ?? name)',

@@ -84,7 +84,7 @@ describe('an election among restarted members (row 66)', () => {
     for (const id of [1, 2]) await cluster.start(id, { ...endingAt(100), hasWaited: true });
     await execute(cluster, decide(cluster, { minIsr }));
     const { state } = cluster.image.topics.get('t')?.partitions[0] ?? {};
-    await set(cluster, { ...state, elr: state?.elr.filter(({ brokerId }) => brokerId === 2) });
+    await set(cluster, { ...state, elr: state?.elr.filter(({ brokerId }) => brokerId === 2) ?? [] });
     await cluster.start(3, { ...endingAt(10), hasWaited: true });
     expect(decide(cluster, { minIsr })).toBeUndefined();
     cluster.kill(2);

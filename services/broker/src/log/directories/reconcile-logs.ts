@@ -1,6 +1,8 @@
 import { groupBy } from '@naru/runtime';
+import type { MissingLog } from '../expected-logs.ts';
 import { writeDamageMark } from '../files/damage-mark.ts';
 import { partitionDirectoryName } from '../files/partition-directory.ts';
+import { isCorruptCopy } from '../files/topic-identity.ts';
 import type { LogDirectory } from '../log-directory.ts';
 import type { LogLifecycle } from '../log-lifecycle.ts';
 import type { AssignedLog, LogManagerOptions, LogName } from '../log-manager-options.ts';
@@ -117,7 +119,7 @@ async function keepBest(parts: StorageParts, best: Copy, others: readonly Copy[]
 async function forgetMoved(parts: StorageParts, directory: LogDirectory, seen: Set<string>): Promise<void> {
   for (const [name, missing] of [...directory.expected.missing]) {
     const { topic, partition, topicId } = missing;
-    const log = parts.registry.findByName(missing).find((each) => (topicId ?? each.topicId) === each.topicId);
+    const log = findLog(parts.registry, missing);
     const isRepeated = seen.has(`${name}/${topicId}`);
     seen.add(`${name}/${topicId}`);
     if (log === undefined && !isRepeated) continue;
@@ -125,6 +127,14 @@ async function forgetMoved(parts: StorageParts, directory: LogDirectory, seen: S
     await ignoreShortage(directory.forget(topic, partition));
     await directory.expected.remove(name);
   }
+}
+
+/** A corrupt topic id is corrected later. Its log would then be intact, and still be reported as missing. */
+function findLog(registry: LogRegistry, name: MissingLog): PartitionLog | undefined {
+  const { topicId: wanted } = name;
+  return registry
+    .findByName(name)
+    .find(({ topicId }) => wanted === undefined || topicId === wanted || isCorruptCopy(topicId, wanted));
 }
 
 async function markOutdated({ options }: StorageParts, log: PartitionLog): Promise<void> {
@@ -136,7 +146,7 @@ async function markOutdated({ options }: StorageParts, log: PartitionLog): Promi
 
 /** While a directory is offline, its replicas wait for it. The replicas of a lost directory are fetched again. */
 async function recordAbsent({ registry, directories }: StorageParts, assigned: readonly AssignedLog[]): Promise<void> {
-  const absent = assigned.filter(({ topicId, partition }) => registry.get(topicId, partition) === undefined);
+  const absent = assigned.filter((log) => findLog(registry, log) === undefined);
   if (directories.hasOffline) return directories.setOffline(absent);
   await Promise.all(absent.map((log) => directories.place(log).expected.addMissing(log)));
 }
