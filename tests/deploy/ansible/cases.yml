@@ -61,3 +61,26 @@
     - name: Print the result
       ansible.builtin.debug:
         msg: "{{ inventory_hostname }}: accepted, lost: {{ common_data.lost | join(',') }}."
+
+- name: Compare the protected settings of a secured broker on each host
+  hosts: settings
+  gather_facts: false
+  vars_files:
+    - ../../../deploy/ansible/roles/broker/vars/main.yml
+  tasks:
+    - name: Check the settings
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: check-settings
+      vars:
+        broker_number: 1
+        broker_settings: {super.users: "{{ super_users }}"}
+        replication_factor: 3
+        security_stage: 4
+        protected_settings: >-
+          {{ broker_protected_settings | selectattr('key', 'eq', 'super.users')
+             | map('combine', {'file': installed_file}) | list }}
+
+    - name: Print the result
+      ansible.builtin.debug:
+        msg: "{{ inventory_hostname }}: accepted"

@@ -46,6 +46,13 @@ const accounts = [
   { what: 'another id is refused', variables: 'naru_uid=991', result: /naru_uid is 991, but .* 990/ },
 ];
 
+/** The file `installed` has `super.users=User:ops`, and the file `new` does not exist. */
+const superUsers = [
+  { what: 'a new broker needs admin in super.users', file: 'new', value: 'User:ops', result: /=super.users\./ },
+  { what: 'a new broker accepts further super users', file: 'new', value: 'User:ops;User:admin', result: /accepted/ },
+  { what: 'installed super users are accepted', file: 'installed', value: 'User:ops', result: /accepted/ },
+];
+
 export const part: Part = {
   name: 'ansible',
   async run(results, form) {
@@ -127,6 +134,10 @@ async function checkCases(ansible: Ansible, folder: string, results: Results): P
       `layout-${index} brokers_per_host=${brokers} naru_version=${version} broker_known_dirs='${JSON.stringify(known)}'`,
   );
   hosts.push('[accounts]', ...accounts.map(({ variables }, index) => `account-${index} ${variables}`));
+  writeFileSync(join(folder, 'installed'), 'super.users=User:ops\n');
+  hosts.push('[settings]');
+  for (const [index, { file, value }] of superUsers.entries())
+    hosts.push(`settings-${index} node_id=1 installed_file=${join(folder, file)} super_users="${value}"`);
   hosts.push(writeDirectories(join(folder, 'directories')));
   const inventory = [kafkaInventoryOfManual, writeDisks(join(folder, 'disks')), '[layouts]', ...hosts].join('\n');
   writeFileSync(join(folder, 'disks/getent'), getent, { mode: 0o755 });
@@ -141,6 +152,7 @@ async function checkCases(ansible: Ansible, folder: string, results: Results): P
   for (const [index, { what, result }] of diskCases.entries()) check(what, `disk-${index}`, result);
   for (const [index, { what, result }] of directoryCases.entries()) check(what, directoryHost(index), result);
   for (const [index, { what, result }] of accounts.entries()) check(what, `account-${index}`, result);
+  for (const [index, { what, result }] of superUsers.entries()) check(what, `settings-${index}`, result);
   for (const [index, { what, result }] of layouts.entries()) check(what, `layout-${index}`, new RegExp(`: ${result}"`));
   results.check(`${ansible.version}: the cases cause no warning`, warnings.length === 0, warnings.join(' '));
 }
