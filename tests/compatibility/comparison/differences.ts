@@ -519,6 +519,25 @@ export const differences: readonly Difference[] = [
   {
     since: '0.8.0',
     kind: 'corrected result',
+    summary: 'After a `seek` back in a loop that was then left, `close` commits the current position.',
+    wrongBecause: 'It replaced an explicit commit with an outdated offset, so the next consumer skipped records.',
+    claims: [
+      { probe: 'consumers', key: 'close after a seek', before: 'committed 8', after: 'committed 6' },
+      {
+        probe: 'consumers',
+        key: /\[true,.*"(?:records|batches)",\d,"seek".*"poll".*/,
+        accepts: (before, after) => {
+          const [old = [], now = []] = [before, after].map((text) => text.split('; committed '));
+          return old[0] === now[0] && Number(now[1]) < Number(old[1]);
+        },
+        isRare: true,
+        seed: 214_951_157,
+      },
+    ],
+  },
+  {
+    since: '0.8.0',
+    kind: 'corrected result',
     summary:
       '`naru apply` refuses a topic in which some partitions have too few replicas, and `naru export` has the highest number.',
     wrongBecause: 'The command reported no difference, although a partition lacked a replica that the file required.',

@@ -116,6 +116,18 @@ const corrected: Record<string, (scene: ScriptedReading) => Promise<string>> = {
     });
     return committedBy(scene, run).then((text) => text.replace(/[1-9]\d*/, 'dead letters'));
   },
+  'close after a seek': async (scene) => {
+    const consumer = scene.consumer({ maxPollRecords: 4 });
+    for (let polls = 0; polls < 2; polls++) await consumer.poll(5_000);
+    await scene.sleep(6_000);
+    for await (const { offset } of consumer) {
+      if (offset === 9n) consumer.seek(place, 1);
+      if (offset === 1n) break;
+    }
+    await consumer.poll(5_000);
+    await consumer.commitSync();
+    return committedBy(scene, consumer.close());
+  },
   'options: NaN': (scene) =>
     Promise.race([scene.consumer().run({ concurrency: Number.NaN }, fail), scene.sleep(9_000)]).then(() => 'idle'),
   'options: throw': async (scene) => {
