@@ -127,7 +127,7 @@ export const searches: readonly Search[] = [
     name: 'comparison',
     description: 'More generated inputs, compared with earlier releases',
     command: 'NARU_COMPARISON_SEED={seed} NARU_COMPARISON_SIZE=2 npx vitest run tests/compatibility/comparison',
-    minutes: 15,
+    minutes: 30,
     programs: ['pg_ctlcluster', 'mariadbd'],
   },
   {

@@ -44,6 +44,12 @@ export const checkedValues: readonly Claim[] = [
   ]),
   // MariaDB read the number of days as a date with the day 0, which PostgreSQL cannot judge.
   ...withSeed(117_192_531, inTables(/date .* as PROTOBUF .* into MariaDB date.*/, /.*-00[ "].*/, exact)),
+  ...withSeed(214_951_157, [
+    // The same misreading, for a day that MariaDB cannot store.
+    ...inTables(/date .* as PROTOBUF .* into MariaDB date.*/, /.*-00[ "].*/, refused),
+    // Bytes that are not UTF-8 became characters of the column's character set.
+    ...inTables(/bytea .* into MariaDB text/, /text ".*[\x80-\xff].*/s, refused),
+  ]),
   ...inTables(anyInput, changed, /refused|.*"(?: \(rounded time\))?/),
   ...inTables(/.* into evolving .*/, rounded, exact),
   // Change capture has already turned days into hours, or moved the lower bound of an array.
@@ -109,6 +115,8 @@ export const capturedExtremes: readonly Claim[] = [
     after: refused,
   },
   endOfDayIn('capture'),
+  // A number cannot hold every integer beyond 2^53.
+  ...withSeed(214_951_157, [replacing('capture', /timestamp\([0-3]\) "\d{6}-.*/, /^\[ 9\d{15}(?=,)/, '$&n')]),
   ...withSeed(188_827_849, ['empty-tables', 'continued-tables'].map(endOfDayIn)),
 ];
 
