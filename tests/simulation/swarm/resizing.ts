@@ -48,8 +48,12 @@ export class Resizing {
       if (!world.brokerIds.includes(id)) return;
       if (world.brokerIds.length <= world.parameters.brokers) this.addBroker();
       await this.#move(admin, { kind: 'drain', brokers: [id] }, throttle);
-      if (attempts++ > 0 || !abandon()) world.setDeployed(`b${id}`, false);
-      while (world.control.isRegistered(id) && !world.brokerIds.includes(id)) await this.#pause();
+      const stops = attempts++ > 0 || !abandon();
+      if (stops) world.setDeployed(`b${id}`, false);
+      for (; world.control.isRegistered(id) && !world.brokerIds.includes(id); await this.#pause()) {
+        // An undone replacement gives the name back to a machine on which the broker still runs.
+        if (stops && world.node(`b${id}`).alive) world.kill(`b${id}`);
+      }
       try {
         await admin.unregisterBroker(id);
         // This plan is refused if the stopped broker has a replica.
