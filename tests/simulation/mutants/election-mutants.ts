@@ -99,6 +99,14 @@ export const electionMutants: readonly Mutant[] = [
     test: 'tests/simulation/storage/data-directories.test.ts',
   },
   {
+    name: 'rejoin-before-the-backlog',
+    file: `${broker}replication/core/follower-progress.ts`,
+    line: 'this.#backlog = { endOffset: leaderEndOffset, stallMs: lagTimeMaxMs };',
+    wrong: '',
+    guard: 'liveness',
+    test: 'tests/simulation/replication/slow-follower.test.ts',
+  },
+  {
     name: 'delete-records-after-an-unclean-election',
     file: `${broker}replication/core/truncation-rule.ts`,
     line: "if (election.uncleanEpoch > lastEpoch) return 'quarantine';",

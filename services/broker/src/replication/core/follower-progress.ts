@@ -21,6 +21,7 @@ export class FollowerProgress {
   #markedAtMs: number;
   #regressed = false;
   #mayJoin = false;
+  #backlog: { readonly endOffset: number; readonly stallMs: number } | undefined;
 
   constructor(brokerEpoch: number, leaderEndOffset: number, nowMs: number) {
     this.brokerEpoch = brokerEpoch;
@@ -38,7 +39,8 @@ export class FollowerProgress {
 
   /**
    * A follower that was removed from the ISR because it stopped fetching must fetch again before it can rejoin, even if
-   * the high watermark has not moved since.
+   * the high watermark has not moved since. One that was too slow must first copy its backlog, unless it stalls.
+   * Writes would otherwise be accepted behind that backlog and fail again, and their retries would keep it growing.
    */
   get mayJoin(): boolean {
     return this.#mayJoin;
@@ -56,7 +58,9 @@ export class FollowerProgress {
 
   fetched(writtenOffset: number, replicatedOffset: number, leaderEndOffset: number, nowMs: number): void {
     this.isFetching = true;
-    this.#mayJoin = true;
+    const backlog = this.#backlog;
+    this.#mayJoin ||=
+      backlog === undefined || replicatedOffset >= backlog.endOffset || nowMs - this.#advancedAtMs > backlog.stallMs;
     // Within one incarnation and epoch, the written offset only decreases when the follower has lost its log and starts
     // again. The replicated offset also decreases when `flush.before.ack` is switched on, until the next sync.
     if (writtenOffset < this.#writtenOffset) this.#regressed = true;
@@ -79,8 +83,9 @@ export class FollowerProgress {
     this.#regressed = false;
   }
 
-  leaves(): void {
+  leaves(leaderEndOffset: number, lagTimeMaxMs: number): void {
     this.#mayJoin = false;
+    this.#backlog = { endOffset: leaderEndOffset, stallMs: lagTimeMaxMs };
   }
 
   /** `epochStartedMs`: time before this leader was elected does not count as lag. */

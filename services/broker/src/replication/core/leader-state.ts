@@ -292,7 +292,7 @@ export class LeaderState {
     if (haveSameMembers(isr, committed) && haveSameMembers(elr, eligible) && !isDue) return undefined;
     for (const { brokerId } of joining) this.#followers.get(brokerId)?.joins(nowMs);
     for (const member of committed) {
-      if (!includesMember(isr, member)) this.#progressOf(member)?.leaves();
+      if (!includesMember(isr, member)) this.#progressOf(member)?.leaves(log.logEndOffset, this.#rules.lagTimeMaxMs);
     }
     return this.#inSync.propose(isr, elr, haveMatched ? this.#unrecorded : undefined);
   }

@@ -221,6 +221,34 @@ describe('joining the ISR', () => {
   });
 });
 
+describe('a slow follower that has left the ISR below min.insync.replicas', () => {
+  function leaderWithBacklog(): Leader {
+    const leader = new Leader({ isr: [self, member(2)], rules: { minInSyncReplicas: 2 } });
+    leader.append(100);
+    leader.after(900);
+    leader.fetch(2, 20);
+    leader.after(200);
+    leader.respond({ kind: 'committed', version: 8 });
+    leader.fetch(2, 30);
+    expect(leader.maximal).toEqual([1]);
+    return leader;
+  }
+
+  test('rejoins when it has copied the backlog of that time', () => {
+    const leader = leaderWithBacklog();
+    leader.append(50);
+    leader.fetch(2, 110);
+    expect(leader.maximal).toEqual([1, 2]);
+  });
+
+  test('rejoins when it stalls, because a full disk can free only committed records', () => {
+    const leader = leaderWithBacklog();
+    leader.after(1_001);
+    leader.fetch(2, 30);
+    expect(leader.maximal).toEqual([1, 2]);
+  });
+});
+
 describe('leaving the ISR', () => {
   test('a follower that has not synced yet when flush.before.ack is switched on has replica.lag.time.max.ms for it', () => {
     const leader = new Leader({ rules: { flushBeforeAck: false } });
