@@ -139,6 +139,7 @@ async function recoverSegments(
   const compactionMark = await CompactionMark.load(disk, directory, names, {
     removedBelow: listed?.removedBelow,
     committedOffset,
+    isOfEarlyRelease: options.adoptsFiles === 'all',
   });
   const logStartMark = new LogStartMark(names, disk, directory);
   const abortMark = new AbortMark(names, disk, directory);

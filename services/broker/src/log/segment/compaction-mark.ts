@@ -39,6 +39,8 @@ export interface CompactionEvidence {
   readonly removedBelow: number | undefined;
   /** According to the checkpoints, no cleaner has passed this offset. */
   readonly committedOffset: number;
+  /** The data directory was last used by a release that may have left the file empty. */
+  readonly isOfEarlyRelease: boolean;
 }
 
 /**
@@ -82,6 +84,7 @@ export class CompactionMark {
       // corrupt base offset, with which the log would win an election.
       content.removedBelow = evidence.removedBelow ?? evidence.committedOffset;
       content.gapsBelow = evidence.committedOffset;
+      if (evidence.isOfEarlyRelease && bytes?.length === 0) content.gapsBelow = Number.MAX_SAFE_INTEGER;
       mark.#change = 'optional';
     }
     content.removedBelow = Math.max(content.removedBelow, evidence.removedBelow ?? 0);

@@ -63,6 +63,15 @@ test.each(['', 'damaged'])("a file `compacted` with the content '%s' does not pe
   expect(log.logEndOffset).toBeLessThanOrEqual(endOffset);
 });
 
+test('a log of release 0.2.0, which left the file `compacted` empty, keeps its gaps after a crash', async () => {
+  const world = await killedLog();
+  const { disk } = world.node;
+  disk.restore(new Map([...disk.image()].filter(([path]) => !/\.proof|log-manifest/.test(path))));
+  disk.writeAtRest(world.path('compacted'), Buffer.alloc(0));
+  const log = await world.open();
+  expect([log.state.kind, log.logEndOffset]).toEqual(['open', endOffset]);
+});
+
 test('a torn header does not discard the batch before it', async () => {
   const world = await killedLog();
   const { path, position } = placeOf(world, 8);
