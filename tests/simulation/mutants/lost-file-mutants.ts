@@ -108,6 +108,14 @@ export const lostFileMutants: readonly Mutant[] = [
     ...removals,
   },
   {
+    name: 'expire-by-a-partial-index',
+    file: `${log}segment/segment.ts`,
+    line: 'content.unscannedFrom = bad?.offset;',
+    wrong: '',
+    ...lostFiles,
+    test: `${log}segment/stale-indexes.test.ts`,
+  },
+  {
     name: 'permit-every-gap-after-a-lost-record',
     file: `${log}segment/compaction-mark.ts`,
     line: 'content.gapsBelow = evidence.committedOffset;',

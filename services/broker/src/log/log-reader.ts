@@ -122,7 +122,8 @@ export class LogReader {
       const content = await this.readDisk(segment, () => segment.content());
       if (content === undefined) break;
       const { sizeBytes } = segment;
-      const { maxTimestampMs } = content;
+      // The records after a corrupt batch may be much younger than those before it.
+      const maxTimestampMs = content.unscannedFrom === undefined ? content.maxTimestampMs : -1;
       const isTold = showsAge(maxTimestampMs, config, nowMs);
       const usesFileTime = !isTold && segment.nextOffset <= fileTimesEnd;
       const newestMs = isTold ? maxTimestampMs : usesFileTime ? ((await segment.writtenMs()) ?? nowMs) : nowMs;

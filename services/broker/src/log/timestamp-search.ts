@@ -88,9 +88,12 @@ export class TimestampSearch {
   }
 
   async #firstIn(segment: Segment, timestampMs: number): Promise<TimestampOffset | DamagedBatch | undefined> {
-    const mayMatch = (await largestTimestamp(segment)) >= timestampMs;
+    const largestMs = await largestTimestamp(segment);
+    const { times, unscannedFrom } = await segment.content();
+    // The search must reach a corrupt batch and report it, instead of skipping the records behind it.
+    const mayMatch = largestMs >= timestampMs || unscannedFrom !== undefined;
     const fromOffset = this.#parts.bounds.logStartOffset;
-    const start = Math.max(fromOffset, (await segment.content()).times.offsetFor(timestampMs));
+    const start = Math.max(fromOffset, Math.min(times.offsetFor(timestampMs), unscannedFrom ?? segment.nextOffset));
     const indexed = mayMatch ? await findTimestamp(segment, { timestampMs, fromOffset }, start) : undefined;
     if (indexed && ('kind' in indexed || indexed.offset <= Math.max(fromOffset, segment.baseOffset))) return indexed;
     const other = await (await this.#understatedOf(segment, timestampMs))?.find(timestampMs, fromOffset);

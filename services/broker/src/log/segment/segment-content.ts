@@ -29,6 +29,8 @@ export class SegmentContent {
   offsetsSum: number | undefined;
   /** Whether `maxTimestampMs` has been compared with the batches. A time index file may be stale or corrupt. */
   isMaxTimestampConfirmed: boolean;
+  /** The offset of a corrupt batch that ended the scan. The timestamps of the records from there on are unknown. */
+  unscannedFrom: number | undefined;
   #bytesSinceEntry = 0;
 
   constructor(baseOffset: number, loaded?: { readonly offsets: OffsetIndex; readonly times: TimeIndex }) {

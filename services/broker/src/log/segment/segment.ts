@@ -316,7 +316,7 @@ export class Segment {
 
   /** Called when a read finds that the indexes do not match the batches. */
   async rebuildIndexes(): Promise<void> {
-    const { content } = await this.#scan(this.#sizeBytes, acceptAll);
+    const content = await this.#scanAll();
     // The scan stops at a corrupt batch. The end of the segment does not change, and the next append continues there.
     if (content.sizeBytes < this.#sizeBytes) {
       const bytesSinceEntry = this.#sizeBytes - content.sizeBytes;
@@ -462,7 +462,7 @@ export class Segment {
   async #load(): Promise<SegmentContent> {
     const loaded = await this.#readIndexFiles();
     // Damage inside a sealed segment does not change its end. Reads find and report it.
-    this.#content = loaded ?? (await this.#scan(this.#sizeBytes, acceptAll)).content;
+    this.#content = loaded ?? (await this.#scanAll());
     return this.#content;
   }
 
@@ -475,6 +475,12 @@ export class Segment {
     const content = offsets && times && new SegmentContent(this.baseOffset, { offsets, times });
     if (content === undefined) return undefined;
     return (await indexesMatch(await this.file(), content, this.place.indexIntervalBytes)) ? content : undefined;
+  }
+
+  async #scanAll(): Promise<SegmentContent> {
+    const { content, bad } = await this.#scan(this.#sizeBytes, acceptAll);
+    content.unscannedFrom = bad?.offset;
+    return content;
   }
 
   async #scan(end: number, visit: BatchVisitor): Promise<{ content: SegmentContent; bad: BadBatch | undefined }> {

@@ -1,7 +1,7 @@
 // L8: a clean shutdown writes the indexes of the active segment, and later appends make those files stale.
 import { expect, test } from 'vitest';
 import type { PartitionLog } from '../partition-log.ts';
-import { batch, LogWorld } from '../testing/log-world.ts';
+import { batch, LogWorld, smallConfig } from '../testing/log-world.ts';
 
 const timeIndex = '00000000000000000000.timeindex';
 const append = (log: PartitionLog, timestampMs: number, valueBytes = 50) =>
@@ -59,4 +59,31 @@ test('indexes that are rebuilt up to a corrupt batch do not move the end of the 
   for (let i = 0; i < 2; i++) append(log, 1_000);
   await world.complete(log.flush());
   expect([log.logEndOffset, log.sizeBytes]).toEqual([5, 5 * batchBytes]);
+});
+
+/** A closed segment with two old records and a new one. Its indexes were rebuilt up to the corrupt second batch. */
+async function halfIndexedLog() {
+  const world = new LogWorld('half-indexed', { ...smallConfig, 'segment.ms': Number.MAX_SAFE_INTEGER });
+  const first = await world.open();
+  await world.complete(first.leaderEpochs.assign(1, 0));
+  const nowMs = world.node.runtime.clock.wallMs();
+  for (const timestampMs of [1_000, 2_000, nowMs]) append(first, timestampMs);
+  const batchBytes = first.sizeBytes / 3;
+  append(first, nowMs, 1_800);
+  await world.complete(first.flush());
+  world.node.disk.flipBit(world.path('00000000000000000000.log'), 8 * (2 * batchBytes - 1));
+  await world.complete(first.segments[0]?.rebuildIndexes() ?? expect.unreachable());
+  return { world, log: first, nowMs };
+}
+
+test('a lookup does not skip the records behind a corrupt batch at which a rebuilt index ends', async () => {
+  const { world, log } = await halfIndexedLog();
+  await expect(world.complete(log.offsetForTimestamp(3_000))).rejects.toMatchObject({ code: 'damaged' });
+});
+
+test('a segment does not expire by the timestamps before its corrupt batch', async () => {
+  const { world, log, nowMs } = await halfIndexedLog();
+  const config = { ...log.config, 'retention.ms': 60_000 };
+  const expiredAt = (atMs: number) => world.complete(log.lifecycle.expiredEnd(atMs, log.logEndOffset, config));
+  expect([await expiredAt(nowMs), await expiredAt(nowMs + 120_000)]).toEqual([0, 4]);
 });
