@@ -119,7 +119,9 @@ describe.skipIf(chromium === undefined)('in Chromium', { timeout: 120_000 }, () 
 
   test('the search finds the guide for a question, a setting and a misspelt word', async () => {
     const page = await open('');
-    await page.keyboard.press('/');
+    // A busy machine can have loaded the page without having installed its shortcut yet.
+    const pressShortcut = () => page.keyboard.press('/').then(() => page.getByRole('combobox').count());
+    await expect.poll(pressShortcut, { interval: 500, timeout: 30_000 }).toBe(1);
     const questions = {
       'how do I run a job every night?': 'clients/scheduling',
       'keep the jobs of one user in order': 'clients/ordered-jobs',
