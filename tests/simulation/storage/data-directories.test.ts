@@ -67,12 +67,13 @@ describe('a fault of one directory', () => {
       const stage = await DisksStage.start();
       const { cluster } = stage;
       cluster.crashBroker(3);
+      const older = stage.disk.image();
       await stage.write(0);
       const volume = cluster.node('b2').disk.volume('/a');
       volume.fail();
       stage.produce(0);
       await stage.until(() => cluster.isrOf(topic, 0).length === 1);
-      return { stage, cluster, volume };
+      return { stage, cluster, volume, older };
     }
 
     test('it leads after its restart if the leader has lost its log', async () => {
@@ -84,11 +85,26 @@ describe('a fault of one directory', () => {
       await stage.expectWhole();
     });
 
-    test('a restarted leader does not wait for it', async () => {
+    test('a restarted leader with an outdated log waits for it', async () => {
+      const { stage, cluster, volume, older } = await start();
+      await stage.restart(() => stage.disk.restore(older));
+      await cluster.restartBroker(3);
+      await cluster.sim.runFor(10_000);
+      expect(cluster.leaderOf(topic, 0)).toBeUndefined();
+      expect(cluster.brokerIds.flatMap((id) => cluster.broker(id).conditions.map(({ text }) => text)).join()).toContain(
+        'events-0 (its data directory is offline on broker 2)',
+      );
+      cluster.crashBroker(2);
+      volume.heal();
+      await cluster.restartBroker(2);
+      await stage.expectWhole();
+    });
+
+    test('a restarted leader waits for it no longer than for a stopped broker', async () => {
       const { stage, cluster } = await start();
       await stage.restart();
       await cluster.restartBroker(3);
-      await stage.until(() => cluster.isrOf(topic, 0).length === 2, 3_000);
+      await stage.until(() => cluster.isrOf(topic, 0).length === 2, 33_000);
       expect(cluster.isrOf(topic, 0)).toEqual([1, 3]);
     });
   });

@@ -233,10 +233,11 @@ function causeOf(image: MetadataImage, topic: TopicImage, index: number): string
   const compared = { topicId: topic.id, partition: index, partitionImage, leaderEpoch, members, minIsr: 1 };
   const { best, absent, corrupt } = compareLogs(image, compared);
   const purpose = best[0] === undefined ? '' : `, to compare logs with broker ${best[0].brokerId}`;
-  if (absent.length > 0) return `(waits for ${list('broker', absent)}${purpose})`;
-  if (corrupt.length > 0) return `(the log on ${list('broker', corrupt)} ${futureEpoch})`;
   const statusAt = (id: number): LogStatus => reportedLog(brokers.get(id), topic.id, index).status;
   const offline = replicas.filter((id) => statusAt(id) === 'offline');
+  const stopped = absent.filter((id) => !offline.includes(id));
+  if (stopped.length > 0) return `(waits for ${list('broker', stopped)}${purpose})`;
+  if (corrupt.length > 0) return `(the log on ${list('broker', corrupt)} ${futureEpoch})`;
   if (offline.length > 0) return `(its data directory is offline on ${list('broker', offline)})`;
   const damaged = replicas.filter((id) => statusAt(id) !== 'intact');
   if (damaged.length > 0) return `(the log is damaged on ${list('broker', damaged)})`;

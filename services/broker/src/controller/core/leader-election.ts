@@ -99,7 +99,7 @@ export function decidePartition(view: ClusterView, topic: TopicImage, partition:
   const leader = state.isr.find((member) => member.brokerId === state.leader);
   if (leader === undefined || !mayLead(candidate, state, leader)) return electLeader(candidate, state);
   // The members that could confirm this leader have left again.
-  const waitsInVain = awaitsMembers(state) && !state.elr.some(({ brokerId }) => view.image.brokers.has(brokerId));
+  const waitsInVain = awaitsMembers(state) && !state.elr.some((member) => isPresent(candidate, member));
   if (waitsInVain && hasWaitEnded(candidate, leader)) return electedAlone(candidate, state, leader, 'uncompared');
   const moved = moveLeadership(candidate, state, leader) ?? replaceImpairedLeader(candidate, state, leader);
   return moved ?? shrink(candidate, state, leader);
@@ -167,6 +167,11 @@ function candidateOf(view: ClusterView, topic: TopicImage, partition: number, im
 /** True if this exact incarnation of the member is alive and its log is not damaged. */
 function isUsable(candidate: Candidate, member: Member): boolean {
   return isAlive(candidate.view.image, member) && !isDamaged(candidate, member.brokerId);
+}
+
+/** True if any incarnation of the member is registered and its directory is online. */
+function isPresent(candidate: Candidate, { brokerId }: Member): boolean {
+  return candidate.view.image.brokers.has(brokerId) && logOf(candidate, brokerId).status !== 'offline';
 }
 
 /** True if the member is usable, or was elected despite its current damage and is about to truncate its log. */
@@ -398,18 +403,16 @@ function elected(
  * leader that is alive empties the ELR at once, unless it waits for a replica that is set aside.
  *
  * A replica in an offline directory stays eligible like one on a stopped broker, because a restart can bring it back.
- * An unconfirmed leader would wait for it in vain.
  */
 function elrBeside(
   candidate: Candidate,
   before: PartitionState,
   isr: readonly Member[],
-  isUnconfirmed = false,
   membersMin = Math.max(2, candidate.minIsr),
 ): readonly Member[] {
   return nextElr(before, isr, membersMin).filter(({ brokerId }) => {
     const { status } = logOf(candidate, brokerId);
-    return status === 'intact' || (status === 'offline' && !isUnconfirmed);
+    return status === 'intact' || status === 'offline';
   });
 }
 
@@ -423,7 +426,7 @@ function electedAlone(
   const roles = {
     leader: leader.brokerId,
     isr: [leader],
-    elr: elrBeside(candidate, before, [leader], true, candidate.minIsr),
+    elr: elrBeside(candidate, before, [leader], candidate.minIsr),
     controllerEpoch: candidate.view.controllerEpoch,
     recoverTo: logOf(candidate, leader.brokerId).intactEnd?.endOffset,
   };
@@ -477,7 +480,7 @@ function shrink(candidate: Candidate, before: PartitionState, leader: Member): D
   const health = keepsOut ? candidate.health : undefined;
   const remaining = remainingIsr(candidate, before, leader);
   const isr = health === undefined ? remaining : withoutImpaired(health, { leader, isr: remaining });
-  const elr = elrBeside(candidate, before, isr, before.isUnconfirmed);
+  const elr = elrBeside(candidate, before, isr);
   const { controllerEpoch } = candidate.view;
   if (before.recoverTo !== undefined && !isDamaged(candidate, leader.brokerId)) {
     return { state: change.endRecovery(before, controllerEpoch), reason: 'recovered' };

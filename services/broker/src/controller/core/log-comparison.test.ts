@@ -79,7 +79,17 @@ describe('an election among restarted members (row 66)', () => {
     expect(decide(cluster, { minIsr })).toMatchObject({ reason: 'elected-uncompared', after: { leader: 2 } });
   });
 
-  it('ends the wait of an unconfirmed leader whose eligible replicas have left again', async () => {
+  const offline = { endOffset: 0, leaderEpoch: -1, beyondRecoveryPoint: false, isOffline: true };
+  it.each<[string, (cluster: ClusterModel) => unknown]>([
+    ['has left again', (cluster) => cluster.kill(2)],
+    [
+      'is in an offline directory',
+      (cluster) => {
+        cluster.kill(2);
+        return cluster.start(2, { damaged: new Map([[replicaKey(topicIdOf('t'), 0), offline]]) });
+      },
+    ],
+  ])('ends the wait of an unconfirmed leader whose eligible replica %s', async (_, leave) => {
     const { cluster } = await allKilled();
     for (const id of [1, 2]) await cluster.start(id, { ...endingAt(100), hasWaited: true });
     await execute(cluster, decide(cluster, { minIsr }));
@@ -87,7 +97,7 @@ describe('an election among restarted members (row 66)', () => {
     await set(cluster, { ...state, elr: state?.elr.filter(({ brokerId }) => brokerId === 2) ?? [] });
     await cluster.start(3, { ...endingAt(10), hasWaited: true });
     expect(decide(cluster, { minIsr })).toBeUndefined();
-    cluster.kill(2);
+    await leave(cluster);
     expect(decide(cluster, { minIsr })).toMatchObject({ reason: 'elected-uncompared', after: { leader: 1 } });
   });
 

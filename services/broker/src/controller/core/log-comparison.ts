@@ -20,7 +20,7 @@ export interface LogComparison {
   readonly best: readonly Member[];
   /** The number of further members that must return before one of `best` may be elected. */
   readonly missingCount: number;
-  /** The brokers that have not returned and whose logs may be complete. */
+  /** The brokers whose logs may be complete, and that have not returned or whose directory is offline. */
   readonly absent: readonly number[];
   /** The members that were left out, because their logs end in an epoch that the partition has not reached. */
   readonly corrupt: readonly number[];
@@ -50,7 +50,8 @@ export interface ComparedPartition extends Pick<PartitionState, 'leaderEpoch' | 
  * 3. A still later leader may have committed records of A that B lacks. It has then recorded B's epoch as abandoned,
  *    and B counts as empty (row 81). So does a log of a deleted topic.
  *
- * A member that is known to have lost synced records, or whose directory is offline, is neither compared nor awaited.
+ * A member that is known to have lost synced records is neither compared nor awaited. An offline directory proves no
+ * loss, because a disk may only be full or not mounted yet. Such a member is awaited like a stopped broker.
  */
 export function compareLogs(image: MetadataImage, compared: ComparedPartition): LogComparison {
   const present: ReturnedMember[] = [];
@@ -60,8 +61,8 @@ export function compareLogs(image: MetadataImage, compared: ComparedPartition): 
     const { status, intactEnd } = reportedLog(broker, compared.topicId, compared.partition);
     // The membership relied on a data directory that has been replaced (R7).
     const hasLostDirectory = !hasDirectoryOf(image, { brokerId, brokerEpoch });
-    if (hasLostDirectory || status === 'lost' || status === 'offline') continue;
-    if (broker === undefined) absent.push(brokerId);
+    if (hasLostDirectory || status === 'lost') continue;
+    if (broker === undefined || status === 'offline') absent.push(brokerId);
     else if (broker.epoch >= brokerEpoch && broker.directoryId === image.directories.get(brokerId)?.directoryId) {
       const member = { brokerId, brokerEpoch: broker.epoch };
       const whole = reportedEnd(broker, compared.topicId, compared.partition);

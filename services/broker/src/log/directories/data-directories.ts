@@ -141,7 +141,6 @@ export class DataDirectories {
     const { logger, onFailure } = this.#options;
     this.#online.delete(path);
     logger.error({ path, reason: this.failureOf(path), replicas: logs.size }, 'a data directory is offline');
-    // A broker that stops is awaited for the comparison of the logs, whereas an offline replica is not.
     if (this.paths.every((each) => this.failureOf(each) !== undefined)) onFailure(undefined, this.failure);
     const missing = [...expected.missing.values()].filter((log): log is LogName => log.topicId !== undefined);
     this.setOffline([...logs, ...missing]);
