@@ -116,6 +116,14 @@ export const lostFileMutants: readonly Mutant[] = [
     test: `${log}segment/stale-indexes.test.ts`,
   },
   {
+    name: 'store-a-partial-time-index',
+    file: `${log}segment/segment.ts`,
+    line: 'if (content.unscannedFrom !== undefined) await disk.remove(this.path(timeIndexSuffix));',
+    wrong: 'if (false) return;',
+    ...lostFiles,
+    test: `${log}segment/stale-indexes.test.ts`,
+  },
+  {
     name: 'permit-every-gap-after-a-lost-record',
     file: `${log}segment/compaction-mark.ts`,
     line: 'content.gapsBelow = evidence.committedOffset;',

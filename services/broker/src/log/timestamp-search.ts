@@ -64,6 +64,9 @@ export class TimestampSearch {
       const damaged = await this.#reader.readDisk(segment, async () => {
         const statedMs = await largestTimestamp(segment);
         if (statedMs > largestMs) [largestMs, holder] = [statedMs, segment];
+        const isPartial = (await segment.content()).unscannedFrom !== undefined;
+        const later = isPartial ? await this.#firstIn(segment, Number.MAX_SAFE_INTEGER) : undefined;
+        if (later !== undefined && 'kind' in later) return later;
         const understated = await this.#understatedOf(segment, largestMs);
         const outcome = await understated?.extendTo(Number.POSITIVE_INFINITY);
         largestMs = Math.max(largestMs, understated?.maxTimestampMs ?? -1);

@@ -295,13 +295,18 @@ export class Segment {
     return this.#indexFiles === 'none' ? this.hasIndexEntry : this.#indexFiles === 'unknown';
   }
 
-  /** Writes both index files, durably. */
+  /**
+   * Writes both index files, durably. A time index that ends at a corrupt batch is not kept, because its file would
+   * seem to have the largest timestamp of the whole segment.
+   */
   async writeIndexes(): Promise<void> {
     const content = await this.content();
+    const { disk } = this.place;
     content.finish();
     this.#indexFiles = 'unknown';
-    await this.place.disk.replaceFile(this.path(indexSuffix), content.offsets.encode());
-    await this.place.disk.replaceFile(this.path(timeIndexSuffix), content.times.encode());
+    await disk.replaceFile(this.path(indexSuffix), content.offsets.encode());
+    if (content.unscannedFrom !== undefined) await disk.remove(this.path(timeIndexSuffix));
+    else await disk.replaceFile(this.path(timeIndexSuffix), content.times.encode());
     this.needsSeal = false;
   }
 

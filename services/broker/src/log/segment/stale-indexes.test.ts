@@ -62,14 +62,15 @@ test('indexes that are rebuilt up to a corrupt batch do not move the end of the 
 });
 
 /** A closed segment with two old records and a new one. Its indexes were rebuilt up to the corrupt second batch. */
-async function halfIndexedLog() {
+async function halfIndexedLog({ endsOld = false } = {}) {
   const world = new LogWorld('half-indexed', { ...smallConfig, 'segment.ms': Number.MAX_SAFE_INTEGER });
   const first = await world.open();
   await world.complete(first.leaderEpochs.assign(1, 0));
   const nowMs = world.node.runtime.clock.wallMs();
   for (const timestampMs of [1_000, 2_000, nowMs]) append(first, timestampMs);
   const batchBytes = first.sizeBytes / 3;
-  append(first, nowMs, 1_800);
+  if (endsOld) append(first, 500);
+  append(first, endsOld ? 500 : nowMs, 1_800);
   await world.complete(first.flush());
   world.node.disk.flipBit(world.path('00000000000000000000.log'), 8 * (2 * batchBytes - 1));
   await world.complete(first.segments[0]?.rebuildIndexes() ?? expect.unreachable());
@@ -86,4 +87,18 @@ test('a segment does not expire by the timestamps before its corrupt batch', asy
   const config = { ...log.config, 'retention.ms': 60_000 };
   const expiredAt = (atMs: number) => world.complete(log.lifecycle.expiredEnd(atMs, log.logEndOffset, config));
   expect([await expiredAt(nowMs), await expiredAt(nowMs + 120_000)]).toEqual([0, 4]);
+});
+
+test('a lookup of the largest timestamp does not skip the records behind a corrupt batch', async () => {
+  const { world, log } = await halfIndexedLog({ endsOld: true });
+  await expect(world.complete(log.maxTimestampOffset())).rejects.toMatchObject({ code: 'damaged' });
+});
+
+test('indexes that end at a corrupt batch are not trusted after they have left the memory', async () => {
+  const { world, log, nowMs } = await halfIndexedLog({ endsOld: true });
+  const segment = log.segments[0] ?? expect.unreachable();
+  await world.complete(segment.writeIndexes());
+  for (let i = 0; i < 2; i++) await world.complete(segment.releaseIfIdle());
+  const config = { ...log.config, 'retention.ms': 60_000 };
+  expect(await world.complete(log.lifecycle.expiredEnd(nowMs, log.logEndOffset, config))).toBe(0);
 });
