@@ -109,6 +109,22 @@ describe('brokers report what they wait for', () => {
     await cluster.sim.runUntil(() => isQuiet(cluster), 60_000);
   });
 
+  test('coordinators that cannot commit report disk-hangs, and a waiting change completes afterwards', async () => {
+    const cluster = await SimulatedCluster.start({ seed: 8 });
+    const disks = cluster.coordinatorIds.map((id) => cluster.node(`c${id}`).disk);
+    const { times } = cluster.node('c1').disk;
+    for (const disk of disks) disk.times = { ...times, sync: { minMs: 10_000, meanMs: 10_001 } };
+    const creation = cluster.createTopic('t', 1, 3);
+    const reported = new Set<string>();
+    cluster.sim.afterEvent(() => {
+      for (const { conditions } of cluster.coordinators) for (const { name } of conditions) reported.add(name);
+      if (reported.has('disk-hangs')) for (const disk of disks) disk.times = times;
+    });
+    await creation;
+    expect([...reported]).toContain('disk-hangs');
+    await cluster.sim.runUntil(() => isQuiet(cluster), 20_000);
+  });
+
   test('the same seed gives the same run, conditions included', async () => {
     const run = async (): Promise<string> => {
       const cluster = await SimulatedCluster.start({ seed: 7 });

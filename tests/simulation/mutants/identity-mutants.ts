@@ -249,6 +249,12 @@ export const identityMutants: readonly Mutant[] = [
       "if ((uncleanEpoch ?? uncomparedEpoch) !== undefined || !log.config['flush.before.ack']) return;",
       '',
     ],
+    [
+      'delete-after-a-truncation',
+      'replication/removal/start-gate.ts',
+      'if (log.truncationsCount !== truncationsCount || log.lifecycle.isTruncating) return false;',
+      '',
+    ],
   ]),
   ...mutantsOf('row 100', 'tests/simulation/storage/destruction.test.ts', [
     [

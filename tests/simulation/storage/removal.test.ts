@@ -1,7 +1,8 @@
 // Row 78: no single node can order a deletion.
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { permit } from '../../../services/broker/src/log/testing/permit.ts';
+import { RemovalDelay } from '../../../services/broker/src/replication/removal/removal-delay.ts';
 import { Operator } from '../coordinators/operator.ts';
 
 const settings = {
@@ -230,4 +231,45 @@ test('after an unclean election below a recorded deletion, the replicas keep the
   await cluster.sim.runUntil(() => cluster.isrOf('t', 0).length === 3);
   await cluster.sim.runFor(2_000);
   expect(startsOf(operator)).toEqual([3, 3, 0]);
+});
+
+test('a deletion that a truncation has overtaken spares the new records at its offsets', async () => {
+  const operator = await withRecords({ 'min.insync.replicas': 1, 'unclean.leader.election.enable': true });
+  const { cluster, client } = operator;
+  cluster.crashBroker(3);
+  for (const value of ['lost', 'lost', 'lost']) await operator.send('t', value);
+  // A round of the backup holds the deletion back like this.
+  const round = Promise.withResolvers<void>();
+  const wait = vi.spyOn(RemovalDelay.prototype, 'wait').mockReturnValueOnce(round.promise);
+  onTestFinished(() => wait.mockRestore());
+  const deletion = client.admin().deleteRecords([{ topic: 't', partition: 0, beforeOffset: 5n }], { timeoutMs: 1_000 });
+  await cluster.sim.complete(Promise.allSettled([deletion]));
+  expect(wait.mock.calls[0]?.[0] === cluster.logOf(1, 't')).toBe(true);
+  cluster.crashBroker(2);
+  cluster.node('b1').pause();
+  await cluster.restartBroker(3);
+  for (const value of ['d', 'e', 'f', 'g']) await operator.send('t', value);
+  cluster.node('b1').resume();
+  await cluster.sim.runUntil(() => cluster.isrOf('t', 0).length === 2 && cluster.logOf(1, 't')?.logEndOffset === 7);
+  round.resolve();
+  await cluster.sim.runFor(100);
+  expect(cluster.logOf(1, 't')?.logStartOffset).toBeLessThanOrEqual(3);
+});
+
+test.each([
+  [Number.POSITIVE_INFINITY, 1],
+  [500_000, 0],
+])('a damaged log is fetched again, and with %d free bytes leaves %i in quarantine', async (freeBytes, count) => {
+  const operator = await withRecords({ 'log.memory.bytes': 0 });
+  const { cluster } = operator;
+  const { disk } = cluster.node('b1');
+  const path = '/data/t-0/00000000000000000000.log';
+  await cluster.sim.complete(cluster.logOf(1, 't')?.flush() as Promise<void>);
+  const intact = Buffer.from(disk.contentOf(path));
+  disk.flipBit(path, 8 * intact.length - 9);
+  disk.fillUpAfter(freeBytes);
+  await cluster.sim.complete(Promise.allSettled([cluster.logOf(1, 't')?.read(2, 1, 3)]));
+  await cluster.sim.runUntil(() => cluster.leaderOf('t', 0) === 2 && cluster.isrOf('t', 0).length === 3, 30_000);
+  expect(Buffer.from(disk.contentOf(path))).toEqual(intact);
+  expect([...disk.files().keys()].filter((name) => /-stray.*log$/.test(name))).toHaveLength(count);
 });
