@@ -80,9 +80,9 @@ function printList(plan: Plan): void {
   for (const line of missingFor(plan)) console.log(line);
 }
 
-function missingFor({ resumes, exploration }: Plan): string[] {
-  if (resumes === undefined && exploration === undefined) return [];
-  return [`A release of this commit still needs: ${results.missing(gates.release).join(', ') || 'nothing'}`];
+function missingFor({ needed, exploration }: Plan): string[] {
+  if (needed === undefined && exploration === undefined) return [];
+  return [`A release of this commit still needs: ${results.missing(needed ?? gates.release).join(', ') || 'nothing'}`];
 }
 
 function printSummary(plan: Plan): void {

@@ -20,6 +20,12 @@ export function changedSince(commit: string, cwd: string, untracked = '*'): stri
   });
 }
 
+/** A commit and those that have followed it. */
+export function commitsFrom(commit: string, cwd: string): string[] {
+  const commits = git(cwd, 'rev-list', 'HEAD', '--not', '--end-of-options', `${commit}^@`, '--');
+  return commits instanceof Error ? [] : commits;
+}
+
 /** The latest commits, newest first. Uncommitted changes count as a further commit. Empty outside a clone. */
 export function historyOf(cwd: string): string[] {
   const commits = git(cwd, 'log', '--format=%H', '--max-count=1000');

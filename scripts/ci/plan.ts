@@ -8,14 +8,16 @@ import {
 } from '../../tests/harness/command-line.ts';
 import { type Exploration, searches, seedsMax, turnOf } from './exploration.ts';
 import { gates, type Stage } from './gates.ts';
-import { changedSince } from './git.ts';
+import { changedSince, commitsFrom } from './git.ts';
 import { root } from './programs.ts';
+import { Results } from './results.ts';
 import { isUnknown, stagesFor } from './selection.ts';
 
-export const usage = `.ci/run [pull-request | release [--again] | --since COMMIT] [--fail-fast] [--list] [STAGE...]
+export const usage = `.ci/run [pull-request | [release [--again]] [--since COMMIT]] [--fail-fast] [--list] [STAGE...]
 .ci/run explore [--minutes 60] [--seed N] [--list] [SEARCH...]
    --again          also run the stages of a release that have already passed on this commit
    --since COMMIT   check the files that differ from this commit; implies --fail-fast
+                    with 'release': keep the results since this commit of the stages that these files do not concern
    --fail-fast      stop after the first stage that fails
    --minutes 60     explore for about this time, or until a search fails
    --seed N         selects the inputs and the order of the searches; by default, a new one
@@ -29,6 +31,8 @@ export interface Plan {
   readonly exploration?: Exploration;
   /** Defined for the release gate: whether the stages that have passed on this commit are left out. */
   readonly resumes?: boolean;
+  /** Defined for the release gate: all stages that the release needs on this commit. */
+  readonly needed?: readonly Stage[];
   /** Defined if the stages were selected by a change. */
   readonly change?: string;
   readonly failsFast?: boolean;
@@ -42,7 +46,7 @@ export function planOf(argv: readonly string[]): Plan {
   const action = values.help ? 'help' : values.list ? 'list' : 'run';
   const [first, ...rest] = positionals;
   const gate = Object.entries(gates).find(([name]) => name === first)?.[1];
-  if ((gate !== undefined || first === 'explore') && values.since !== undefined)
+  if ((first === 'pull-request' || first === 'explore') && values.since !== undefined)
     throw new UsageError(`give '${first}' or --since, not both`);
   if (first === 'explore') {
     const exploration = explorationOf(rest, values);
@@ -50,11 +54,27 @@ export function planOf(argv: readonly string[]): Plan {
   }
   refuseTogether(values, ['minutes', 'seed'], "only for '.ci/run explore', because a gate always runs whole");
   const failsFast = values['fail-fast'] === true;
-  if (gate === gates.release) return { action, stages: named(gate, rest), resumes: !values.again, failsFast };
+  if (gate === gates.release) {
+    const needed = values.since === undefined ? gate : neededAfterRepair(values.since);
+    return { action, stages: named(needed, rest), needed, resumes: !values.again, failsFast };
+  }
   if (gate !== undefined) return { action, stages: named(gate, rest), failsFast };
   if (values.since === undefined) return { action, stages: named(gates['pull-request'], positionals), failsFast };
   const changed = changedSince(values.since, root);
   return { action, stages: named(stagesFor(changed), positionals), change: describe(changed), failsFast: true };
+}
+
+/** The stages of `.ci/run`, those that the changes since `commit` concern, and those that have not passed since. */
+function neededAfterRepair(commit: string): Stage[] {
+  const selected = stagesFor(changedSince(commit, root));
+  const isAmong = (stages: readonly Stage[], stage: Stage): boolean => stages.some(({ name }) => name === stage.name);
+  const [results, earlier] = [new Results(root), commitsFrom(commit, root)];
+  return [
+    ...gates.release.filter(
+      (stage) => isAmong([...gates['pull-request'], ...selected], stage) || !results.passed(stage, earlier),
+    ),
+    ...selected.filter((stage) => !isAmong(gates.release, stage)),
+  ];
 }
 
 function explorationOf(names: readonly string[], values: { seed?: string; minutes?: string }): Exploration {

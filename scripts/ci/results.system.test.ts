@@ -3,7 +3,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
-import { changedSince } from './git.ts';
+import { changedSince, commitsFrom } from './git.ts';
 import { Results } from './results.ts';
 
 let cwd = '';
@@ -39,6 +39,16 @@ test('a stage counts only for the files on which it has passed, also after a dam
   expect(missing('a')).toMatch(/^a \(passed on/);
   git('checkout .');
   expect(missing('a', 'b', 'c')).toMatch(/^b \(failed on \w+\),c,/);
+});
+
+test('after a late repair, only a result from the named commit on counts', () => {
+  for (const name of ['before', 'named', 'after']) {
+    git(`commit --allow-empty -m ${name}`);
+    new Results(cwd).add(stage(name), outcome(0), 1);
+  }
+  git('commit --allow-empty -m repair');
+  const counts = (name: string) => new Results(cwd).passed(stage(name), commitsFrom('HEAD~2', cwd)) !== undefined;
+  expect(['before', 'named', 'after'].filter(counts)).toEqual(['named', 'after']);
 });
 
 test('a search survives its repair for a week, but its failed turn must pass', () => {

@@ -40,10 +40,10 @@ export class Results {
     appendFileSync(this.#file, `\n${JSON.stringify(result)}`);
   }
 
-  /** The latest result of the stage, if it has passed on the current commit. */
-  passed(stage: Stage): Result | undefined {
+  /** The latest result of the stage, if it has passed on the current commit or on one of `earlier`. */
+  passed(stage: Stage, earlier: readonly string[] = []): Result | undefined {
     const last = this.#lastOf(stage);
-    if (last?.failed !== 0 || last.commit !== this.#history[0]) return undefined;
+    if (last?.failed !== 0 || ![this.#history[0], ...earlier].includes(last.commit)) return undefined;
     return last.skipped === 0 || isDeepStrictEqual(last.machine, machineFor(stage)) ? last : undefined;
   }
 

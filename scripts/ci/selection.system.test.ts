@@ -67,7 +67,7 @@ test('the fuzzer accepts the command that a change selects', () => {
 test.each([
   ['--since no-such-commit', "--since needs a commit of this clone, not 'no-such-commit'"],
   ['--since', 'argument missing'],
-  ['release --since HEAD', 'not both'],
+  ['explore --since HEAD', 'not both'],
   ['release --minutes 5', 'a gate always runs whole'],
   ['explore --minutes 0', 'a number above 0'],
   ['explore oracles', "there is no stage 'oracles'"],

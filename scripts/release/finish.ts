@@ -3,25 +3,28 @@
  * any step and repeated.
  */
 import { spawnSync } from 'node:child_process';
-import { gates } from '../ci/gates.ts';
+import { planOf } from '../ci/plan.ts';
 import { Results } from '../ci/results.ts';
 import { readManifest, root } from '../package/manifest.ts';
 import { releasing, stateOf, write } from './notes.ts';
 import { ReleaseError, runMain } from './run.ts';
 import { git, readSource } from './source.ts';
 
-const help = `Usage: npm run release:finish
+const help = `Usage: npm run release:finish [-- --since COMMIT]
 
 Runs the stages of the release gate and the search that this commit still lacks, and stops at the first failure.
 Then marks the version as released, commits that, packs the release into release/, and tags it. It pushes nothing.
-Repeat the command to continue. '.ci/run release --list' shows what is missing.`;
+Repeat the command to continue. '.ci/run release --list' shows what is missing.
+
+--since COMMIT   after a late repair: keep the results since this commit of the stages that the repair does not concern`;
 
 const again = 'then repeat npm run release:finish, which continues where it stopped';
 
 function main(): void {
-  const [argument] = process.argv.slice(2);
+  const [argument, since, ...rest] = process.argv.slice(2);
   if (argument === '--help') return void process.stdout.write(`${help}\n`);
-  if (argument !== undefined) throw new ReleaseError(`unknown argument '${argument}'\n\n${help}`);
+  if (argument !== undefined && (argument !== '--since' || since === undefined || rest.length > 0))
+    throw new ReleaseError(`unknown arguments '${process.argv.slice(2).join(' ')}'\n\n${help}`);
   const { version } = readManifest(root);
   const [tag, subject] = [`v${version}`, `Release ${version}`];
   checkCommitted();
@@ -33,9 +36,12 @@ function main(): void {
     // These two would otherwise fail only after the hours of the gate.
     const marks = releasing(version);
     git(['var', 'GIT_COMMITTER_IDENT']);
-    passGate();
+    const base = since && git(['rev-parse', '--short', '--verify', '--end-of-options', `${since}^{commit}`]).trim();
+    passGate(base ? ['release', '--since', base] : ['release']);
     write(marks);
-    const body = 'The release gate has passed on the parent of this commit.';
+    const body = base
+      ? `The release gate has passed since ${base}. The stages that later changes concern\nhave passed on the parent of this commit.`
+      : 'The release gate has passed on the parent of this commit.';
     try {
       git(['commit', '--message', subject, '--message', body, '--', ...marks.keys()]);
     } finally {
@@ -51,10 +57,10 @@ function main(): void {
   console.log(`Released ${version}. To start the release workflow: git push --atomic origin HEAD ${tag}`);
 }
 
-function passGate(): void {
+function passGate(gate: readonly string[]): void {
   const failed = (what: string): Error => new ReleaseError(`Nothing is released: ${what}. Repair the cause, ${again}`);
-  const missing = (): string[] => new Results(root).missing(gates.release);
-  if (!succeeds('.ci/run', 'release', '--fail-fast')) throw failed('the gate has not passed');
+  const missing = (): string[] => new Results(root).missing(planOf(gate).stages);
+  if (!succeeds('.ci/run', ...gate, '--fail-fast')) throw failed('the gate has not passed');
   // The time between two turns does not count, so a search can end a few seconds short.
   for (let searches = 0; searches < 2 && missing().length > 0; searches++) {
     const minutes = Math.max(1, new Results(root).searchMinutesLeft());
