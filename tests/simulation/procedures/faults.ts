@@ -19,11 +19,11 @@ export const procedureFaults: Readonly<Record<ProcedureKind, Action>> = {
     const { world, random, resizing, durationMs, report } = scene;
     const [host] = oneOf(running(world, brokerHosts(world)), random);
     if (host === undefined || !resizing.isIdle) return false;
-    resizing.removeBroker(idOf(host), Number.POSITIVE_INFINITY, () => {
+    resizing.removeBroker(idOf(host), Number.POSITIVE_INFINITY, (isAbandoned) => {
       world.setListed(host, false);
       const letReturn = takeAway(scene, world.node(host), pick(['frozen', 'cut off'] as const, random));
       world.sim.at(world.sessionTimeoutMs + durationMs, () => {
-        world.setListed(host, true);
+        if (isAbandoned()) world.setListed(host, true);
         letReturn();
       });
       scene.happened();

@@ -39,16 +39,17 @@ export class Resizing {
 
   /**
    * Drains, stops and unregisters the broker. The cluster keeps at least its initial size. `abandon` is called once
-   * instead of the stop, and returns whether it has taken the broker out of service.
+   * instead of the stop, and returns whether it has taken the broker out of service. Its argument tells whether the
+   * broker is still abandoned, because after an error the operator restarts the broker, and then stops it.
    */
-  removeBroker(id: number, throttle: number, abandon = (): boolean => false): void {
+  removeBroker(id: number, throttle: number, abandon = (_isAbandoned: () => boolean): boolean => false): void {
     const world = this.#world;
-    let attempts = 0;
+    let [attempts, isRestarted] = [0, false];
     this.#enqueue(async (admin) => {
       if (!world.brokerIds.includes(id)) return;
       if (world.brokerIds.length <= world.parameters.brokers) this.addBroker();
       await this.#move(admin, { kind: 'drain', brokers: [id] }, throttle);
-      const stops = attempts++ > 0 || !abandon();
+      const stops = attempts++ > 0 || !abandon(() => !isRestarted);
       if (stops) world.setDeployed(`b${id}`, false);
       for (; world.control.isRegistered(id) && !world.brokerIds.includes(id); await this.#pause()) {
         // An undone replacement gives the name back to a machine on which the broker still runs.
@@ -60,6 +61,7 @@ export class Resizing {
         await admin.rebalancer.plan({ kind: 'rebalance' });
       } catch (error) {
         // Another administrator may have moved a replica to the broker after the drain.
+        isRestarted = true;
         world.setDeployed(`b${id}`, true);
         throw error;
       }
