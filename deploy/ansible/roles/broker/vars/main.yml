@@ -64,7 +64,8 @@ broker_protected_settings: >-
     ['super.users', 'User:ANONYMOUS', '.*User:ANONYMOUS', 'the clients of the plaintext port need User:ANONYMOUS'],
   ] if stage == 3 and security_found | default(0) | int == 3 else []) -%}
   {%- set _ = rows.append({'file': '/etc/naru/broker-' ~ broker_id ~ '.properties', 'key': key, 'default': value,
-    'applies_to_new': key == 'super.users', 'keep': keep, 'value': broker_settings.get(key, value), 'reason': reason}) -%}
+    'applies_to_new': key == 'super.users', 'keep': keep, 'value': broker_settings.get(key, value),
+    'reason': reason}) -%}
   {%- endfor -%}
   {{ rows }}
 
