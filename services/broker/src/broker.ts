@@ -149,7 +149,7 @@ export async function createBroker(
 
 /** Creates the parts in the order in which a record passes through them. `RunningParts` defines the shutdown order. */
 async function start(context: BrokerContext, logThreshold: LogThreshold | undefined): Promise<Broker> {
-  const { config, logger, health, failure, audit } = context;
+  const { config, logger, health, failure, audit, memory } = context;
   const brokerId = config['broker.id'];
   const tls = openListenerTls(context);
   const links = linkBrokers(context, tls);
@@ -207,7 +207,7 @@ async function start(context: BrokerContext, logThreshold: LogThreshold | undefi
     schedules,
     maintenance,
     restartCheck: restartCheckOf(context, links),
-    consoleParts: { ...activity, logger, rpc, audit, authorizer: handlers.authorizer, tls, logins, cluster },
+    consoleParts: { ...activity, logger, rpc, memory, audit, authorizer: handlers.authorizer, tls, logins, cluster },
     get conditions() {
       return health.conditions.current;
     },

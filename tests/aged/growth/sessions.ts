@@ -157,7 +157,8 @@ export const fetchSessions: Growth = {
     const line = new Line(connect(port, host));
     for (let sessionEpoch = 0, sessionId = 0; sessionEpoch < 4; sessionEpoch++) {
       const partitions = range(250).map((partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1 }));
-      const topics = [{ topic: nameOf(`${i}-${sessionEpoch}`, 249), partitions }];
+      // A key takes its own copy of the topic's name only when a later request names its partition again.
+      const topics = range(sessionEpoch + 1).map((epoch) => ({ topic: nameOf(`${i}-${epoch}`, 249), partitions }));
       const request = { maxWaitMs: 0, minBytes: 0, sessionId, sessionEpoch, topics };
       ({ sessionId } = await line.send(apis.fetch, 11, request, clientId));
     }

@@ -72,14 +72,20 @@ async function writeEverywhere({ client, wire }: Stage): Promise<void> {
   await inParallel(names.length, 4, (i) => retry(() => produce(wire, names[i] as string, batchOf(['value']))));
 }
 
-async function checkBackgroundWork(stage: Stage): Promise<void> {
+async function checkConsole(stage: Stage, mayBeRefused = false): Promise<void> {
+  const unlessRefused = (error: Error) =>
+    mayBeRefused && error.message.includes('no room for the console') ? error : Promise.reject(error);
+  for (const view of ['overview', 'topics?sizes=true', 'groups?lag=true'])
+    await expect.poll(() => stage.get(`console/api/${view}`).catch(unlessRefused), patiently).toBeDefined();
+}
+
+async function checkBackgroundWork(stage: Stage, isOverfull: boolean): Promise<void> {
   const admin = stage.client.admin();
   const url = `file://${join(stage.broker.directory, '../backup')}`;
   // On a busy machine, the broker's check of the store and the console's requests can time out.
   await expect.poll(() => admin.enableBackup({ url }), patiently).toBeDefined();
   await expect.poll(async () => (await admin.describeBackup())?.lastPoint, patiently).toBeDefined();
-  for (const view of ['overview', 'topics?sizes=true', 'groups?lag=true'])
-    await expect.poll(() => stage.get(`console/api/${view}`), patiently).toBeDefined();
+  await checkConsole(stage, isOverfull);
   await stage.get('metrics');
   await admin.disableBackup();
 }
@@ -151,7 +157,7 @@ test.for(growths.map((growth) => [growth.name, growth] as const))(
       const follower = followers.get(growth);
       const followerSteps = follower && (await growUntilRefused(stage, follower, (await stage.budget()).refusals));
       if (follower) await writeEverywhere(stage);
-      await checkBackgroundWork(stage);
+      await checkBackgroundWork(stage, follower !== undefined);
       if (follower) {
         const share = (await stage.heapBytes()) / limitBytes;
         console.error(`${name}, then ${follower.name}, records and the backup: ${share.toFixed(2)} of the heap`);
@@ -161,6 +167,7 @@ test.for(growths.map((growth) => [growth.name, growth] as const))(
       }
 
       await cure(stage, growth, end);
+      if (follower) await checkConsole(stage);
       await checkRefusalEnds(stage, limitBytes);
       await application.check();
     });

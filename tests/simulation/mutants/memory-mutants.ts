@@ -40,6 +40,12 @@ export const memoryMutants: readonly Mutant[] = [
     ...ofBackup,
   },
   {
+    name: 'load-the-console-in-a-full-heap',
+    line: 'return heap.liveBytes + this.backupBytes() + consoleBytes <= heap.limitBytes;',
+    wrong: 'return true;',
+    ...ofBackup,
+  },
+  {
     name: 'ignore-socket-buffers',
     line: 'return this.#use.anonymousBytes + this.#use.socketBytes;',
     wrong: 'return this.#use.anonymousBytes;',

@@ -55,6 +55,10 @@ export function addConsole(runtime: Runtime, config: BrokerConfig, broker: Broke
   };
   const current = async (): Promise<Console> => {
     if (isClosed) throw new HttpError(503, 'this broker is stopping: use the console of another broker');
+    if (loaded === undefined && !parts.memory.hasRoomForConsole) {
+      const fix = "use the console of another broker, and free memory as 'naru doctor' advises";
+      throw new HttpError(503, `the heap of this broker has no room for the console: ${fix}`);
+    }
     loaded ??= load();
     return loaded;
   };

@@ -1,5 +1,6 @@
 import type { Logger } from '@naru/observability';
 import type { Rpc } from '@naru/rpc';
+import type { MemoryBudget } from '../memory/budget.ts';
 import type { AuditLog } from '../security/audit-log.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { ListenerTls } from '../security/listener-tls.ts';
@@ -12,6 +13,7 @@ export interface ConsoleParts extends Activity {
   readonly logger: Logger;
   readonly cluster: Cluster;
   readonly rpc: Rpc;
+  readonly memory: Pick<MemoryBudget, 'hasRoomForConsole'>;
   readonly audit: AuditLog | undefined;
   readonly authorizer: Authorizer;
   /** By listener. */

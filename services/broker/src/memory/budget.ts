@@ -15,6 +15,8 @@ const transientShare = 0.03;
 const laterCodeBytes = 4_000_000;
 /** V8 ends a process whose collections free too little, which happens some way below its limit. */
 const roundShareMax = 0.94;
+/** The code and the clients of the console take a third of this. Its views and the collector need the rest. */
+const consoleBytes = 13_000_000;
 const fullMsMin = 45_000;
 const kinds = Object.keys(stateKinds) as StateKind[];
 
@@ -93,6 +95,13 @@ export class MemoryBudget {
     if (fits()) return;
     const use = `${mebibytes(heap.liveBytes)} of ${mebibytes(heap.limitBytes)} are in use`;
     throw new Error(`the heap of the broker that runs the backup is full (${use}); raise it, or delete unused topics`);
+  }
+
+  /** The code of the console is loaded by its first request, and a small heap that is full would not survive that. */
+  get hasRoomForConsole(): boolean {
+    const heap = this.#heap;
+    if (heap === undefined || this.resident === undefined) return true;
+    return heap.liveBytes + this.backupBytes() + consoleBytes <= heap.limitBytes;
   }
 
   /** `bytes` is called several times a second, and must not walk the collection. */

@@ -85,3 +85,13 @@ test('no round begins in a heap that release 0.7.0 has filled with 6,200 partiti
   });
   budget.checkRoomForRound();
 });
+
+test.for([
+  [80, 0.8, true],
+  [80, 0.85, false],
+  [1_024, 0.9, true],
+] as const)('a heap of %i MiB that is used to %d has room for the console: %s', ([heapMiB, share, expected]) => {
+  const { budget, heap } = filled(heapMiB);
+  heap.liveBytes = share * heap.limitBytes;
+  expect(budget.hasRoomForConsole).toBe(expected);
+});
