@@ -59,6 +59,22 @@ describe('two processes with one broker id (row 122)', () => {
     expect(cluster.failures).toEqual([]);
   });
 
+  test('a frozen broker with its own membership leads without waiting for the logs of the other members', async () => {
+    const { cluster, sim, twin, old, startTwin, write } = await stage(replicated);
+    await write(5);
+    old.pause();
+    for (const id of [2, 3]) cluster.crashBroker(id);
+    await sim.runFor(expiryMs);
+    await sim.complete(startTwin(old.disk.image()));
+    await sim.runFor(1_000);
+    twin.crash();
+    await sim.runFor(expiryMs);
+    old.resume();
+    await sim.runFor(expiryMs);
+    expect(cluster.leaderOf(topic, 0)).toBe(1);
+    expect(cluster.failures).toEqual([]);
+  });
+
   test('a copy of the disk does not expel the running broker, and ends with the cause', async () => {
     const { cluster, sim, old, original, startTwin, write } = await stage(replicated);
     await write(5);
