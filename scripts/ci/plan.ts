@@ -8,9 +8,9 @@ import {
 } from '../../tests/harness/command-line.ts';
 import { type Exploration, searches, seedsMax, turnOf } from './exploration.ts';
 import { gates, type Stage } from './gates.ts';
-import { changedSince, commitsFrom } from './git.ts';
+import { changedSince } from './git.ts';
+import { neededAfterRepair } from './late-repair.ts';
 import { root } from './programs.ts';
-import { Results } from './results.ts';
 import { isUnknown, stagesFor } from './selection.ts';
 
 export const usage = `.ci/run [pull-request | [release [--again]] [--since COMMIT]] [--fail-fast] [--list] [STAGE...]
@@ -62,19 +62,6 @@ export function planOf(argv: readonly string[]): Plan {
   if (values.since === undefined) return { action, stages: named(gates['pull-request'], positionals), failsFast };
   const changed = changedSince(values.since, root);
   return { action, stages: named(stagesFor(changed), positionals), change: describe(changed), failsFast: true };
-}
-
-/** The stages of `.ci/run`, those that the changes since `commit` concern, and those that have not passed since. */
-function neededAfterRepair(commit: string): Stage[] {
-  const selected = stagesFor(changedSince(commit, root));
-  const isAmong = (stages: readonly Stage[], stage: Stage): boolean => stages.some(({ name }) => name === stage.name);
-  const [results, earlier] = [new Results(root), commitsFrom(commit, root)];
-  return [
-    ...gates.release.filter(
-      (stage) => isAmong([...gates['pull-request'], ...selected], stage) || !results.passed(stage, earlier),
-    ),
-    ...selected.filter((stage) => !isAmong(gates.release, stage)),
-  ];
 }
 
 function explorationOf(names: readonly string[], values: { seed?: string; minutes?: string }): Exploration {

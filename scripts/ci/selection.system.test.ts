@@ -3,7 +3,8 @@ import { matchesGlob } from 'node:path';
 import { expect, test } from 'vitest';
 import { repositoryFiles } from '../repository-files.ts';
 import { codeAreas, pageAreas } from './areas.ts';
-import { selectableStages } from './gates.ts';
+import { gates, selectableStages } from './gates.ts';
+import { mustRepeat } from './late-repair.ts';
 import { planOf } from './plan.ts';
 import { root } from './programs.ts';
 import { isPage, stagesFor } from './selection.ts';
@@ -73,4 +74,10 @@ test.each([
   ['explore oracles', "there is no stage 'oracles'"],
 ])('%s is rejected', (line, message) => {
   expect(() => planOf(line.split(' '))).toThrow(message);
+});
+
+test('a late repair of one test repeats its stage and those of a pull request', () => {
+  const selected = stagesFor(['tests/streams/takeover.test.ts']);
+  const names = gates.release.filter((stage) => mustRepeat(stage, selected)).map(({ name }) => name);
+  expect(names.sort()).toEqual([...gates['pull-request'].map(({ name }) => name), 'slow-streams'].sort());
 });

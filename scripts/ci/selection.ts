@@ -7,6 +7,8 @@ import { type Stage, selectableStages } from './gates.ts';
 import { filesOf } from './imports.ts';
 import { programsOfTests, root } from './programs.ts';
 
+export const selectedTests = 'selected-tests';
+
 export function isPage(path: string): boolean {
   return path.startsWith('docs/') || path.endsWith('.md');
 }
@@ -37,8 +39,9 @@ export function stagesFor(changed: readonly string[], files: readonly string[] =
   const targets = fuzzTargetsFor(changed, files);
   return [
     ...named.filter(({ name }) => name === 'static'),
-    ...stageOf('selected-tests', 'npx vitest run', tests).map((stage) => ({
+    ...stageOf(selectedTests, 'npx vitest run', tests).map((stage) => ({
       ...stage,
+      files: tests,
       programs: programsOfTests(tests),
     })),
     ...named.filter(({ name }) => name !== 'static'),
