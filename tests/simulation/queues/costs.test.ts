@@ -24,12 +24,13 @@ test.each<[string, Shape, number]>([
   }
 });
 
-test('a fast worker does not wait for the coordinator in each request', async () => {
+// A session holds its responses for a short call, and passes over the partition during a long one.
+test.for([20, 100])('a fast worker does not wait in each request for a coordinator with syncs of %i ms', async (ms) => {
   const queue = await ShapedQueue.create({ jobs: 1_500, partitions: 500, keyOf: (index) => index });
   const { disk } = queue.cluster.node('b1');
-  disk.times = { ...disk.times, sync: { minMs: 100, meanMs: 101 } };
-  const [control, { ms }] = [await queue.run({}), await queue.run(ordered)];
-  expect(ms).toBeLessThan(2 * control.ms);
+  disk.times = { ...disk.times, sync: { minMs: ms, meanMs: ms + 1 } };
+  const [control, inOrder] = [await queue.run({}), await queue.run(ordered)];
+  expect(inOrder.ms).toBeLessThan(2 * control.ms);
 });
 
 test('the indexes of all partitions together do a bounded amount of work in one turn', async () => {

@@ -173,9 +173,11 @@ describe.each(['clean', 'kill'] as const)('after a %s stop', (how) => {
   });
 
   test.each([
-    ['with', /\.(firstabort|txnindex)$/],
-    ['without', /\.(firstabort|txnindex)$|log-manifest/],
-  ])('%s the manifest, the abort mark and all transaction indexes are rebuilt', async (_, pattern) => {
+    ['with the manifest', /\.(firstabort|txnindex)$/],
+    ['without the manifest', /\.(firstabort|txnindex)$|log-manifest/],
+    ['without their proofs', /\.(firstabort|txnindex)/],
+    ['without their proofs and the manifest', /\.(firstabort|txnindex)|log-manifest/],
+  ])('%s, the abort mark and all transaction indexes are rebuilt', async (_, pattern) => {
     const { world, served } = await usedLog(false, how);
     lose(world, pattern);
     expect(await committedOf(world, await world.open())).toEqual(served);
