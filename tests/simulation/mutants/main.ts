@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
+import { crc32 } from 'node:zlib';
 import {
   inShard,
   interruptedStatus,
@@ -27,7 +28,7 @@ must fail with the mutant and pass without it.
    --fresh            no effect: all seeds are fresh
    --workers 2        number of mutants to search for at the same time
    --minutes 10       start no new test or seed after this time
-   --shard 2/4        only every fourth of the selected mutants, starting with the second
+   --shard 2/4        only the second of four parts of the selected mutants
    --list             print all mutants
 npm run sim -- --seed N --mutant NAME --trace shows how a mutant was found, --minimise with how few faults.
 Exit status 1: a mutant was not found or could not be checked. 2: wrong arguments. 130: interrupted.`;
@@ -114,7 +115,9 @@ await runCommand(async () => {
   const wanted = named.filter(({ guard }) => guard.includes(values.guard));
   if (wanted.length === 0) throw new UsageError(`no guard contains '${values.guard}'; --list prints the guards`);
   const signal = interruption();
-  const queue = new TaskQueue(inShard(wanted, values.shard), limitMsOf(values.minutes));
+  // A new mutant must not move others to a shard whose earlier result a release keeps.
+  const parts = Array.from({ length: 60 }, (_, part) => wanted.filter(({ name }) => crc32(name) % 60 === part));
+  const queue = new TaskQueue(inShard(parts, values.shard).flat(), limitMsOf(values.minutes));
   await Promise.all(Array.from({ length: workers }, () => checkWaitingMutants({ seeds, from, queue, signal })));
   const hasPassed = queue.close('mutants');
   return signal.aborted ? interruptedStatus : hasPassed ? 0 : 1;
