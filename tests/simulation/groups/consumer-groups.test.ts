@@ -371,6 +371,33 @@ describe('consumer groups with real brokers', () => {
     },
   );
 
+  test.each(strategies)(
+    'a member that is paused while its assignment arrives does not report it after its session has expired (G1), %s',
+    async (strategy) => {
+      const { cluster, watch, addWorker } = await setUp(36, strategy);
+      const first = addWorker();
+      const isAlone = () => first.consumer.assignment().length === partitionsCount;
+      await cluster.sim.runUntil(isAlone, settleMs);
+      // The pause begins after each event of a join in turn, until the join ends before it.
+      for (let events = 1, hasJoined = false; !hasJoined; events++) {
+        const frozen = addWorker();
+        await cluster.sim.runUntil(() => !isAlone(), settleMs);
+        let seen = 0;
+        await cluster.sim.runUntil(() => ++seen > events, settleMs);
+        hasJoined = frozen.consumer.assignment().length > 0;
+        frozen.node.pause();
+        watch.forget(frozen);
+        await cluster.sim.runFor(sessionTimeoutMs);
+        await cluster.sim.runUntil(isAlone, settleMs);
+        frozen.node.resume();
+        await cluster.sim.runUntil(() => !isAlone() && frozen.consumer.assignment().length > 0, settleMs);
+        expect(watch.violations, `after ${events} events`).toEqual([]);
+        await cluster.sim.complete(frozen.leave());
+        await cluster.sim.runUntil(isAlone, settleMs);
+      }
+    },
+  );
+
   test.each(['range', 'uniform'])(
     'committed offsets and their epoch survive the coordinator and the group (G3), %s',
     async (strategy) => {

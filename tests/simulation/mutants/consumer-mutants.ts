@@ -13,6 +13,14 @@ export const consumerMutants: readonly Mutant[] = [
     test: `${sdk}consumer/loops.test.ts`,
   },
   {
+    name: 'report-an-assignment-after-the-session',
+    file: `${sdk}consumer/groups/handover.ts`,
+    line: 'if (!signal.aborted) return membership().checkSession();',
+    wrong: 'if (!signal.aborted) return;',
+    guard: 'row 52: G1',
+    test: 'tests/simulation/groups/consumer-groups.test.ts',
+  },
+  {
     name: 'skip-an-unfinished-record',
     file: `${sdk}consumer/partition-state.ts`,
     line: 'else this.seek(Number(offset), leaderEpoch);',

@@ -4,7 +4,9 @@ import { PollGate } from './poll-gate.ts';
 
 test('a subscription that has ended does not displace its successor at the gate', async () => {
   const gate = new PollGate(() => {});
-  const handoverOf = (signal: AbortSignal) => new Handover({} as never, {} as never, { gate, signal } as never);
+  const membership = () => ({ checkSession: () => {} });
+  const handoverOf = (signal: AbortSignal) =>
+    new Handover({} as never, {} as never, { gate, signal, membership } as never);
   const successor = handoverOf(new AbortController().signal).enter();
   const ended = handoverOf(AbortSignal.abort(new Error('ended'))).removeLost();
   gate.open();

@@ -50,13 +50,16 @@ export class Handover {
     return this.#revoking?.has(keyOf(partition)) ?? false;
   }
 
-  /** Waits for the application to poll. Fails when the subscription has ended meanwhile. */
+  /**
+   * Waits for the application to poll. Fails when the subscription has ended meanwhile. Afterwards, `isLost` is current:
+   * a process that was frozen may receive an old response before the timer of its session fires (G1).
+   */
   async enter(): Promise<void> {
-    const { gate, signal } = this.#parts;
+    const { gate, signal, membership } = this.#parts;
     // The gate has one place, which may belong to the next subscription by now.
     signal.throwIfAborted();
     await gate.enter();
-    if (!signal.aborted) return;
+    if (!signal.aborted) return membership().checkSession();
     gate.leave();
     throw signal.reason;
   }
