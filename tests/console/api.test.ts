@@ -1,5 +1,5 @@
 import { Client } from '@naru/client';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type {
   GroupDetail,
   Overview,
@@ -200,6 +200,16 @@ test('without console.write.enable nothing can be changed', async () => {
   const response = await fetch(`${other.url()}/console/api/topics`, { method: 'POST', headers, body });
   expect([response.status, await response.text()]).toEqual([403, expect.stringContaining('console.write.enable=true')]);
   expect(await (await fetch(`${other.url()}/console`)).text()).not.toContain('data-writable');
+});
+
+test('the console is refused until the heap has room for it, and stays once it is loaded', async () => {
+  await using other = await ConsoleCluster.start(1);
+  const hasRoom = vi.spyOn(other.broker(1).consoleParts.memory, 'hasRoomForConsole', 'get').mockReturnValue(false);
+  await expect(other.api().get('overview')).rejects.toThrow(/^503 .*no room for the console/);
+  for (const room of [true, false]) {
+    hasRoom.mockReturnValue(room);
+    expect((await other.api().request('GET', 'overview')).status).toBe(200);
+  }
 });
 
 test('a browser keeps the files of the page until another version serves it', async () => {

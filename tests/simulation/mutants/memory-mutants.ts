@@ -46,6 +46,14 @@ export const memoryMutants: readonly Mutant[] = [
     ...ofBackup,
   },
   {
+    name: 'load-the-console-without-asking',
+    file: 'services/broker/src/console/add-console.ts',
+    line: 'if (loaded === undefined && !parts.memory.hasRoomForConsole) {',
+    wrong: 'if (false) {',
+    guard,
+    test: 'tests/console/api.test.ts',
+  },
+  {
     name: 'ignore-socket-buffers',
     line: 'return this.#use.anonymousBytes + this.#use.socketBytes;',
     wrong: 'return this.#use.anonymousBytes;',
