@@ -27,7 +27,10 @@ test('in a small container, checking a compressed batch does not cost a full gar
         if (verdict.kind !== 'accepted') throw new Error(verdict.message);
       }`;
   const argv = ['--trace-gc', '--input-type=module', '--eval', program];
-  const forced = execFileSync(process.execPath, argv, { encoding: 'utf8' }).match(/Mark-Compact.* testing/g) ?? [];
+  // A mutant is a preloaded module, which reaches the thread of the child process only through its environment.
+  const env = { ...process.env, NODE_OPTIONS: process.execArgv.filter((arg) => arg.startsWith('--import=')).join(' ') };
+  const trace = execFileSync(process.execPath, argv, { encoding: 'utf8', env });
+  const forced = trace.match(/Mark-Compact.* testing/g) ?? [];
   // The first collection measures what the thread needs, and shows that the trace is understood.
   expect(forced.length).toBeGreaterThan(0);
   expect(forced.length).toBeLessThan(batchesCount);
