@@ -185,10 +185,13 @@ export class Raft {
    */
   forceElection(countsReplaced: boolean): void {
     const core = this.#core;
-    if (core.leader !== 0 || core.role === 'candidate') return;
-    core.countsReplaced = countsReplaced || (core.countsReplaced && core.forcedTicks > 0);
+    const isRepeated = core.forcedTicks > 0;
+    // A candidate that was not forced has not skipped the terms of the missing voters.
+    if (core.leader !== 0 || (core.role === 'candidate' && !isRepeated)) return;
+    core.countsReplaced = countsReplaced || (core.countsReplaced && isRepeated);
     core.forcedTicks = 2 * core.options.electionTicks;
-    this.campaign();
+    // The election timeout starts the further campaigns. An earlier one would interrupt a rival whose syncs are slow.
+    if (!isRepeated) this.campaign();
   }
 
   /** Throws `DivergedLogError` if the leader lacks an entry that this node has committed. */

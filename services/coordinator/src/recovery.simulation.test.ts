@@ -292,6 +292,23 @@ describe('row 70: availability', () => {
     await stage.expectEverywhere('/late');
   });
 
+  test('the wait also ends if the syncs of both running coordinators take 500 ms', async () => {
+    const seeds = [1, 2, 3, 4, 5];
+    let totalMs = 0;
+    for (const seed of seeds) {
+      const quorum = await SimulatedQuorum.start({ seed, config: { 'recovery.wait.max.ms': 3_000 } });
+      for (const id of quorum.ids) quorum.crash(id);
+      for (const id of [1, 2]) await quorum.restart(id);
+      for (const { disk } of [1, 2].map((id) => quorum.host(id)))
+        disk.times = { ...disk.times, sync: { minMs: 500, meanMs: 510 } };
+      const startedMs = quorum.sim.nowMs;
+      await quorum.sim.runUntil(() => quorum.leader !== 0, 90_000);
+      totalMs += quorum.sim.nowMs - startedMs;
+    }
+    // Two such syncs fit only into the longest of the random election timeouts.
+    expect(totalMs / seeds.length).toBeLessThan(20_000);
+  });
+
   test('two of three start a new cluster', async () => {
     const stage = await Stage.start(10);
     stage.client.crash();

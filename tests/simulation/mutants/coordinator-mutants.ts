@@ -144,6 +144,22 @@ export const coordinatorMutants: readonly Mutant[] = [
     test: tests.replacement,
   },
   {
+    name: 'interrupt-a-forced-election',
+    file: `${raft}raft.ts`,
+    line: 'if (!isRepeated) this.campaign();',
+    wrong: 'this.campaign();',
+    guard: 'row 70',
+    test: tests.recovery,
+  },
+  {
+    name: 'let-a-forced-candidacy-lapse',
+    file: `${raft}raft.ts`,
+    line: "if (core.leader !== 0 || (core.role === 'candidate' && !isRepeated)) return;",
+    wrong: "if (core.leader !== 0 || core.role === 'candidate') return;",
+    guard: 'row 70',
+    test: tests.recovery,
+  },
+  {
     name: 'confirm-voters-without-a-round',
     file: `${raft}recovery.ts`,
     line: 'const round = isReliable ? core.reads.requestRound() : 0;',
