@@ -51,8 +51,8 @@ export class Handover {
   }
 
   /**
-   * Waits for the application to poll. Fails when the subscription has ended meanwhile. Afterwards, `isLost` is current:
-   * a process that was frozen may receive an old response before the timer of its session fires (G1).
+   * Waits for the application to poll. Fails when the subscription has ended meanwhile. Afterwards, `isLost` is
+   * current: a process that was frozen may receive an old response before the timer of its session fires (G1).
    */
   async enter(): Promise<void> {
     const { gate, signal, membership } = this.#parts;
