@@ -39,6 +39,11 @@ interface Group {
   readonly jobsMs: readonly number[];
   /** The last member pauses for this long after a poll that has returned nothing. */
   readonly pauseMs?: number;
+  /**
+   * The last member has Java's default settings, and so takes all keys that the others do not hold. If all members had
+   * them, each could keep its share of the keys for ever, however small.
+   */
+  readonly hasDefaults?: boolean;
   /** A control must show this violation, which proves that the faults and the history can reveal it. */
   readonly shows?: 'late' | 'overlapping';
 }
@@ -48,7 +53,7 @@ const groups: Readonly<Record<string, Group>> = {
   'many-keys': { reads: ['many'], settings: oneAtATime, jobsMs },
   'few-keys': { reads: ['few', 'other'], settings: oneAtATime, jobsMs },
   explicit: { reads: ['few', 'other'], settings: [...oneAtATime, explicit], jobsMs },
-  defaults: { reads: ['many'], settings: [], jobsMs, shows: 'late' },
+  defaults: { reads: ['many'], settings: oneAtATime, jobsMs: [50, 50, 200], hasDefaults: true, shows: 'late' },
   'long-jobs': { reads: ['few'], settings: oneAtATime, jobsMs: [20, 20, 10_000], shows: 'overlapping' },
   pausing: { reads: ['few'], settings: oneAtATime, jobsMs: [20, 20, 20], pauseMs: 10_000, shows: 'late' },
 };
@@ -99,10 +104,11 @@ export function orderedShares(release: KafkaRelease): OwnSuite {
 async function runIn(directory: string, classPath: string, list: CheckList): Promise<void> {
   await using cluster = await FaultyCluster.start(directory);
   await fillQueues(cluster);
-  const members = Object.entries(groups).flatMap(([id, { reads, jobsMs, pauseMs = 0, settings }]) =>
+  const members = Object.entries(groups).flatMap(([id, { reads, jobsMs, pauseMs = 0, hasDefaults, settings }]) =>
     jobsMs.map((ms, i) => {
-      const all = [`group.id=${id}`, `client.id=${i}`, quickTimeout, ...settings];
-      return [reads.join(' '), ms, i === jobsMs.length - 1 ? pauseMs : 0, ...all].join();
+      const isLast = i === jobsMs.length - 1;
+      const all = [`group.id=${id}`, `client.id=${i}`, quickTimeout, ...(isLast && hasDefaults ? [] : settings)];
+      return [reads.join(' '), ms, isLast ? pauseMs : 0, ...all].join();
     }),
   );
   const argv = [...shortRunOptions, '-cp', classPath, 'OrderedMembers', cluster.servers, ...members];
@@ -131,7 +137,7 @@ async function runIn(directory: string, classPath: string, list: CheckList): Pro
   const leaders = (): number[] => [cluster.leaderOf('many', 0), cluster.leaderOf('few', 0)];
   await advance('at first');
   for (const { name, begin, end } of faults) {
-    await until('the slow member has a long list', () => (histories.get('defaults')?.held.get('2') ?? 0) >= 25);
+    await until('the slow member has a long list', () => (histories.get('defaults')?.held.get('2') ?? 0) >= 20);
     await begin(cluster);
     await until(`${name} moves the partitions`, () => leaders().every((id) => id > victim));
     await advance(`after ${name}`);
@@ -165,7 +171,7 @@ async function fillQueues({ sdk }: FaultyCluster): Promise<void> {
 }
 
 function judge(id: string, history: JobHistory, list: CheckList): void {
-  const { jobsMs, settings, shows } = groups[id] as Group;
+  const { jobsMs, hasDefaults, shows } = groups[id] as Group;
   const { members, startsCount, longestPoll } = history;
   list.verdict(
     `${id}: all members run jobs`,
@@ -173,7 +179,7 @@ function judge(id: string, history: JobHistory, list: CheckList): void {
     `${members.size} did`,
     `${startsCount} starts`,
   );
-  if (settings.length > 0) list.verdict(`${id}: a poll returns one job`, longestPoll === 1, `${longestPoll} jobs`);
+  if (!hasDefaults) list.verdict(`${id}: a poll returns one job`, longestPoll === 1, `${longestPoll} jobs`);
   const violations = [
     ['early', 'starts before its predecessor has ended'],
     ['late', 'starts after its successor'],
