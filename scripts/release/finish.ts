@@ -58,6 +58,9 @@ function main(): void {
 }
 
 function passGate(gate: readonly string[]): void {
+  // A release must not pass because a program was missing and its tests were skipped. This process needs the setting
+  // too, because a stored result with skips counts only under the same setting.
+  process.env.NARU_CI_STRICT ??= 'true';
   const failed = (what: string): Error => new ReleaseError(`Nothing is released: ${what}. Repair the cause, ${again}`);
   const missing = (): string[] => new Results(root).missing(planOf(gate).stages);
   if (!succeeds('.ci/run', ...gate, '--fail-fast')) throw failed('the gate has not passed');
@@ -77,9 +80,7 @@ function checkCommitted(): void {
 }
 
 function succeeds(program: string, ...argv: string[]): boolean {
-  // A release must not pass because a program was missing and its tests were skipped.
-  const env = { NARU_CI_STRICT: 'true', ...process.env };
-  return spawnSync(program, argv, { cwd: root, env, stdio: 'inherit' }).status === 0;
+  return spawnSync(program, argv, { cwd: root, stdio: 'inherit' }).status === 0;
 }
 
 await runMain(main);

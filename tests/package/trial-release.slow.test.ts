@@ -54,7 +54,10 @@ function useStandIns(): void {
     command: `echo ${name} >> ${journal} && ${command}`,
     minutesMax: 1,
   });
-  const stages = [stage('first', 'true'), stage('second', `test ! -e ${fault}`), stage('third', 'true')];
+  // The real gate has declared skips, and such a result counts only under the same rule for skips.
+  const counts = JSON.stringify({ numPassedTests: 1, numFailedTests: 0, numPendingTests: 1 });
+  const skip = `echo '${counts}' > "$NARU_TEST_REPORT" && touch "$NARU_TEST_JUNIT"`;
+  const stages = [stage('first', skip), stage('second', `test ! -e ${fault}`), stage('third', 'true')];
   const search = { ...stage('search', 'sleep 3'), minutes: 0.95 };
   appendFileSync(join(copy, 'scripts/ci/gates.ts'), `gates.release.splice(0, Infinity, ...${JSON.stringify(stages)});`);
   appendFileSync(join(copy, 'scripts/ci/exploration.ts'), `searches.splice(0, Infinity, ${JSON.stringify(search)});`);
@@ -92,7 +95,7 @@ describe('npm version', { timeout: 300_000 }, () => {
 });
 
 describe('npm run release:finish', { timeout: 900_000 }, () => {
-  const finish = () => npm(['run', 'release:finish']);
+  const finish = () => npm(['run', 'release:finish'], { NARU_CI_STRICT: undefined });
 
   test('refuses uncommitted changes, and a version that the changelog does not describe', async () => {
     useStandIns();
