@@ -186,6 +186,14 @@ describe.concurrent('programs', () => {
     await runProgram({ project, version: '0.8.0', mode: 'check', data, cluster });
     expect(await missingRoutes('0.8.0', cluster)).toEqual([]);
   }, 400_000);
+
+  test.sequential('a program of release 0.9.0 continues with its rotated files, gaps and check after a crash; routes remain', async () => {
+    const data = join(directory.path, 'data-0.9.0');
+    await extract(recorded('0.9.0/data.tar.gz'), data);
+    await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
+    await runProgram({ project, version: '0.9.0', mode: 'check', data, cluster });
+    expect(await missingRoutes('0.9.0', cluster)).toEqual([]);
+  }, 400_000);
 });
 
 async function missingRoutes(version: string, cluster: RestoredCluster): Promise<string[]> {

@@ -8,6 +8,7 @@ export const releases = {
   '0.6.0': { version: '0.6.0', commit: 'dc232c491235cd57d1f629e84e5c9ca6257c5443', dataFormat: 3 },
   '0.7.0': { version: '0.7.0', commit: '198ce6ec81c54f1dbbe758cfc777eb6e405044b7', dataFormat: 3 },
   '0.8.0': { version: '0.8.0', commit: '9526c40daadc54f604344264ee00e42b245fa88c', dataFormat: 3 },
+  '0.9.0': { version: '0.9.0', commit: '5b691eda5a548043f13e3a15138c98b32ac1ffa0', dataFormat: 3 },
 } as const;
 
 export type Release = (typeof releases)[keyof typeof releases];
