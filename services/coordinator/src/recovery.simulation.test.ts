@@ -46,6 +46,7 @@ class Stage {
   readonly b: number;
   readonly c: number;
   #older: DiskImage = new Map();
+  #admin: SimulatedNode | undefined;
 
   private constructor(quorum: SimulatedQuorum, client: SimulatedNode, session: CoordinatorSession) {
     this.quorum = quorum;
@@ -103,9 +104,9 @@ class Stage {
   }
 
   async force(...ids: readonly number[]): Promise<void> {
-    const admin = this.quorum.addClient('admin');
+    this.#admin ??= this.quorum.addClient('admin');
     for (const id of ids) {
-      await this.quorum.sim.complete(forceElection(admin.runtime, `c${id}:2181`));
+      await this.quorum.sim.complete(forceElection(this.#admin.runtime, `c${id}:2181`));
       await this.quorum.sim.runFor(500);
     }
   }
@@ -307,6 +308,38 @@ describe('row 70: availability', () => {
     }
     // Two such syncs fit only into the longest of the random election timeouts.
     expect(totalMs / seeds.length).toBeLessThan(20_000);
+  });
+
+  test('the wait begins again whenever one of the two restarts, and an operator can end it', async () => {
+    const stage = await Stage.start(15, { 'recovery.wait.max.ms': 20_000 });
+    await stage.loseOnB((current) => current);
+    stage.client.crash();
+    await stage.restart(stage.c);
+    for (let round = 0; round < 3; round++) {
+      await stage.restart(stage.b);
+      await stage.expectNoLeader();
+      stage.quorum.crash(stage.b);
+      await stage.quorum.sim.runFor(1_000);
+    }
+    await stage.restart(stage.b);
+    await stage.force(stage.b);
+    await stage.quorum.sim.runUntil(() => stage.quorum.leader !== 0, 2_000);
+    await stage.expectEverywhere('/late');
+  });
+
+  test('an operator may force the election again on a node whose first attempt has reached nobody', async () => {
+    const stage = await Stage.start(16);
+    const { sim } = stage.quorum;
+    await stage.loseOnB((current) => current);
+    stage.client.crash();
+    await stage.restart(stage.b, stage.c);
+    sim.network.cut(`c${stage.b}`, `c${stage.c}`);
+    await stage.force(stage.b);
+    expect(stage.quorum.leader).toBe(0);
+    sim.network.healAll();
+    await stage.force(stage.b);
+    await sim.runUntil(() => stage.quorum.leader !== 0, 2_000);
+    await stage.expectEverywhere('/late');
   });
 
   test('two of three start a new cluster', async () => {
