@@ -41,7 +41,7 @@ interface Group {
   readonly pauseMs?: number;
   /**
    * The last member has Java's default settings, and so takes all keys that the others do not hold. If all members had
-   * them, each could keep its share of the keys for ever, however small.
+   * them, each could keep its share of the keys indefinitely, however small.
    */
   readonly hasDefaults?: boolean;
   /** A control must show this violation, which proves that the faults and the history can reveal it. */
@@ -53,7 +53,8 @@ const groups: Readonly<Record<string, Group>> = {
   'many-keys': { reads: ['many'], settings: oneAtATime, jobsMs },
   'few-keys': { reads: ['few', 'other'], settings: oneAtATime, jobsMs },
   explicit: { reads: ['few', 'other'], settings: [...oneAtATime, explicit], jobsMs },
-  defaults: { reads: ['many'], settings: oneAtATime, jobsMs: [50, 50, 200], hasDefaults: true, shows: 'late' },
+  // The slow member's list must outlast a failover on a busy machine, and must end before its locks expire after 30 s.
+  defaults: { reads: ['many'], settings: oneAtATime, jobsMs: [50, 50, 700], hasDefaults: true, shows: 'late' },
   'long-jobs': { reads: ['few'], settings: oneAtATime, jobsMs: [20, 20, 10_000], shows: 'overlapping' },
   pausing: { reads: ['few'], settings: oneAtATime, jobsMs: [20, 20, 20], pauseMs: 10_000, shows: 'late' },
 };
@@ -135,9 +136,10 @@ async function runIn(directory: string, classPath: string, list: CheckList): Pro
     }
   };
   const leaders = (): number[] => [cluster.leaderOf('many', 0), cluster.leaderOf('few', 0)];
+  const { held, late } = histories.get('defaults') as JobHistory;
   await advance('at first');
   for (const { name, begin, end } of faults) {
-    await until('the slow member has a long list', () => (histories.get('defaults')?.held.get('2') ?? 0) >= 20);
+    await until('the slow member has a long list', () => late.length > 0 || (held.get('2') ?? 0) >= 20);
     await begin(cluster);
     await until(`${name} moves the partitions`, () => leaders().every((id) => id > victim));
     await advance(`after ${name}`);
