@@ -11,4 +11,4 @@ labels:
 
 images:
   - name: naru
-    newTag: 0.9.0
+    newTag: 0.9.1
