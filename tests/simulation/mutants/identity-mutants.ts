@@ -250,6 +250,18 @@ export const identityMutants: readonly Mutant[] = [
       '',
     ],
     [
+      'give-up-a-failed-deletion',
+      'replication/removal/start-gate.ts',
+      "const deletion = this.#delete(log, permitted, 'a deletion by the leader').then(onAdvanced, (error: unknown) => {",
+      "const deletion = this.#delete(log, permitted, 'a deletion by the leader').then(onAdvanced, (error: unknown) => { throw error;",
+    ],
+    [
+      'repeat-a-deletion-only-for-new-metadata',
+      'replication/removal/start-gate.ts',
+      'if (this.#trailing.has(state)) state.followAgain?.();',
+      '',
+    ],
+    [
       'delete-after-a-truncation',
       'replication/removal/start-gate.ts',
       'if (log.truncationsCount !== truncationsCount || log.lifecycle.isTruncating) return false;',

@@ -1,7 +1,10 @@
 // Row 78: no single node can order a deletion.
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { StorageError } from '../../../services/broker/src/log/log-errors.ts';
 import { permit } from '../../../services/broker/src/log/testing/permit.ts';
+import { supportedFeatures } from '../../../services/broker/src/metadata/features.ts';
+import { DeletedRecords } from '../../../services/broker/src/replication/removal/deleted-records.ts';
 import { RemovalDelay } from '../../../services/broker/src/replication/removal/removal-delay.ts';
 import { Operator } from '../coordinators/operator.ts';
 
@@ -21,6 +24,12 @@ async function withRecords(brokerConfig = {}): Promise<Operator> {
 
 function startsOf({ cluster }: Operator): (number | undefined)[] {
   return cluster.brokerIds.map((id) => cluster.logOf(id, 't')?.logStartOffset);
+}
+
+async function deleteBefore(operator: Operator, beforeOffset: number): Promise<void> {
+  const deletion = [{ topic: 't', partition: 0, beforeOffset }];
+  await operator.admin((admin) => admin.deleteRecords(deletion, { timeoutMs: 2_000 }).orThrow());
+  await operator.cluster.sim.runFor(1_000);
 }
 
 test.each([1, 2])('the clock of broker %i deletes nothing, and two clocks delete on all replicas', async (id) => {
@@ -69,6 +78,66 @@ test('a deletion that only the leader has performed survives its restart', async
   await cluster.restartAll();
   await cluster.sim.runFor(5_000);
   expect(startsOf(operator)).toEqual([2, 2, 2]);
+});
+
+test('a follower outside the ISR does not make the leader doubt its log start', async () => {
+  const operator = await withRecords({ 'min.insync.replicas': 1 });
+  const { cluster } = operator;
+  for (const id of [2, 3]) await cluster.sim.complete(cluster.closeBroker(id));
+  await operator.send('t', 'd');
+  await cluster.sim.complete(cluster.logOf(1, 't')?.lifecycle.deleteRecordsBefore(permit, 2) as Promise<void>);
+  const { disk } = cluster.node('b2');
+  cluster.crashBroker(2);
+  cluster.sim.network.cut('b1', 'b2');
+  await cluster.restartBroker(2);
+  // The follower fetches, but cannot store the record that it needs to join the ISR.
+  disk.fillUpAfter(0);
+  cluster.sim.network.heal('b1', 'b2');
+  await cluster.sim.runFor(1_000);
+  expect([cluster.isrOf('t', 0), cluster.logOf(1, 't')?.damage]).toEqual([[1], undefined]);
+});
+
+test('brokers that record no deletions, as before an upgrade, follow the deletion of their leader', async () => {
+  const { recorded_removals } = supportedFeatures;
+  onTestFinished(() => void Object.assign(supportedFeatures, { recorded_removals }));
+  Object.assign(supportedFeatures, { recorded_removals: 0 });
+  const operator = await withRecords();
+  await deleteBefore(operator, 2);
+  const { state } = operator.cluster.broker(1).publisher.image.topics.get('t')?.partitions[0] ?? {};
+  expect([startsOf(operator), state?.deletedBelow]).toEqual([[2, 2, 2], undefined]);
+});
+
+describe('the follower of an idle partition repeats a failed deletion', () => {
+  async function expectRepetition(operator: Operator, endFault: () => void): Promise<void> {
+    const { cluster } = operator;
+    await expect(deleteBefore(operator, 2)).rejects.toThrow(/timed out|no response within/);
+    expect(startsOf(operator)).toEqual([2, 2, 0]);
+    endFault();
+    await cluster.sim.runFor(10_000);
+    expect([startsOf(operator), cluster.isrOf('t', 0).length, cluster.failures]).toEqual([[2, 2, 2], 3, []]);
+    await deleteBefore(operator, 2);
+  }
+
+  test('when its broker reports that the disk has room again', async () => {
+    const operator = await withRecords({ 'log.retention.check.interval.ms': 300_000 });
+    const { disk } = operator.cluster.node('b3');
+    disk.fillUpAfter(0);
+    await expectRepetition(operator, () => disk.fillUpAfter(Number.POSITIVE_INFINITY));
+  });
+
+  test('at the next check of retention, if the shortage was too brief to be reported', async () => {
+    const operator = await withRecords();
+    const { lifecycle } = operator.cluster.logOf(3, 't') ?? expect.unreachable();
+    const deletion = vi.spyOn(lifecycle, 'deleteRecordsBefore').mockRejectedValue(new StorageError('full', 'no space'));
+    await expectRepetition(operator, () => deletion.mockRestore());
+  });
+});
+
+test('a failure to count the deleted records does not prevent their deletion', async () => {
+  const operator = await withRecords();
+  using survey = vi.spyOn(DeletedRecords.prototype, 'survey').mockRejectedValue(new Error('the read has failed'));
+  await deleteBefore(operator, 2);
+  expect([survey.mock.calls.length, startsOf(operator)]).toEqual([1, [2, 2, 2]]);
 });
 
 test('retention waits for the coordinators, and says so', async () => {

@@ -30,7 +30,7 @@ interface LogState {
   isCompleting?: boolean;
   /** `follow` waits for a round of the backup. */
   isPostponed?: boolean;
-  /** Repeats the latest call of `follow`. Every response of the leader repeats its log start. */
+  /** Repeats the latest call of `follow`. Only a response for the partition does so too, and an idle one has none. */
   followAgain?: () => void;
   deletion?: { readonly offset: number; readonly done: Promise<void> } | undefined;
   deleted?: DeletedRecords | undefined;
@@ -45,7 +45,10 @@ export class StartGate implements CleanupGate {
   readonly #options: GateOptions;
   readonly #expiry: Expiry;
   readonly #states = new WeakMap<PartitionLog, LogState>();
-  /** Tiered logs that start before the leader, whose start stays when remote records are deleted. */
+  /**
+   * Logs that start before the leader, and that must not wait for its next response: their deletion has failed, or they
+   * are tiered, and the leader's start stays when remote records are deleted.
+   */
   readonly #trailing = new Set<LogState>();
 
   constructor(context: GateContext) {
@@ -78,8 +81,9 @@ export class StartGate implements CleanupGate {
   }
 
   async applyRetention(log: PartitionLog): Promise<void> {
-    if (this.#expiry.startOf(log) === log.logStartOffset) return this.#expire(log);
     const state = this.#stateOf(log);
+    if (this.#trailing.has(state)) state.followAgain?.();
+    if (this.#expiry.startOf(log) === log.logStartOffset) return this.#expire(log);
     if (state.isLoading) return;
     state.isLoading = true;
     // Not awaited, so that the other logs do not wait for the store.
@@ -166,7 +170,11 @@ export class StartGate implements CleanupGate {
       withheld.set(log, { reason, retry });
     } else if (Math.max(permitted, log.logStartOffset) < leaderStart) this.#trailing.add(state);
     if (state.isPostponed || this.#postpones(log, permitted)) return;
-    void this.#logFailure(log, this.#delete(log, permitted, 'a deletion by the leader').then(onAdvanced));
+    const deletion = this.#delete(log, permitted, 'a deletion by the leader').then(onAdvanced, (error: unknown) => {
+      this.#trailing.add(state);
+      throw error;
+    });
+    void this.#logFailure(log, deletion);
   }
 
   #postpones(log: PartitionLog, offset: number): boolean {
