@@ -16,7 +16,7 @@ import { readTextFile } from '../text-file.ts';
 import { waitWhile } from '../waiting.ts';
 
 const flags = {
-  'bootstrap-server': { ...bootstrapFlags['bootstrap-server'], required: true },
+  'bootstrap-server': { ...bootstrapFlags['bootstrap-server'], doc: 'Brokers to connect to first', required: true },
   'command-config': bootstrapFlags['command-config'],
   node: { kind: 'value', value: 'name', doc: 'The node that restarts on this host, such as broker-1 or coordinator-2' },
   config: { kind: 'value', value: 'file', doc: "The coordinator's properties file, which names its directory" },
