@@ -50,8 +50,9 @@ test('the dead letters of a leader whose clock is behind do not expire early', a
   expect(cluster.logOf(2, 'dlq.jobs')?.logStartOffset).toBe(0);
 });
 
-test('without a second replica, records whose timestamps show no age stay for twice their retention', async () => {
-  const operator = await Operator.start(1, settings);
+/** The only record has a timestamp in the future, so only the age of its file shows when it expires. */
+async function withoutAge(brokerConfig = {}): Promise<SimulatedCluster> {
+  const operator = await Operator.start(1, { ...settings, ...brokerConfig });
   const { cluster, client } = operator;
   const limit = 'message.timestamp.after.max.ms';
   await operator.create('t', [[1, 2]], { 'retention.ms': '10000', [limit]: `${2 * eightDaysMs}` });
@@ -60,6 +61,25 @@ test('without a second replica, records whose timestamps show no age stay for tw
   await operator.admin((admin) =>
     admin.incrementalAlterConfigs([{ resource: { type: 'topic', name: 't' }, set: { [limit]: 1_000 } }]).orThrow(),
   );
+  return cluster;
+}
+
+test('a replica on the same host confirms the age of a file if no other host has one', async () => {
+  const cluster = await withoutAge({ 'host.id': 'c1' });
+  await cluster.sim.runFor(14_000);
+  expect(cluster.logOf(1, 't')?.logStartOffset).toBe(1);
+});
+
+test('a replica that cannot be reached confirms no age of a file', async () => {
+  const cluster = await withoutAge();
+  await cluster.sim.runFor(9_000);
+  for (const other of ['b1', 'b3']) cluster.sim.network.cut(other, 'b2');
+  await cluster.sim.runFor(9_000);
+  expect([1, 2].map((id) => cluster.logOf(id, 't')?.logStartOffset)).toEqual([0, 0]);
+});
+
+test('without a second replica, records whose timestamps show no age stay for twice their retention', async () => {
+  const cluster = await withoutAge();
   cluster.crashBroker(2);
   await cluster.sim.runFor(19_000);
   expect(cluster.logOf(1, 't')?.logStartOffset).toBe(0);

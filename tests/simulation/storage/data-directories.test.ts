@@ -1,7 +1,8 @@
 import { parseBrokerConfig } from '@naru/broker';
 import { errorCodes } from '@naru/kafka-protocol';
 import type { DiskImage } from '@naru/runtime/simulated';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { LogLifecycle } from '../../../services/broker/src/log/log-lifecycle.ts';
 import { DisksStage, topic } from './disks-stage.ts';
 
 /** The directory `from` of an image, at the path `to`. */
@@ -9,6 +10,28 @@ function subtree(image: DiskImage, from: string, to: string): DiskImage {
   return new Map(
     [...image].flatMap(([path, entry]) => (path.startsWith(`${from}/`) ? [[to + path.slice(from.length), entry]] : [])),
   );
+}
+
+/** Moves the log of partition 0 from /a to /b by hand. The content is that of `source`. */
+function moveByHand({ disk }: DisksStage, source = disk.image()): void {
+  const isOfLog = ([path]: [string, unknown]) => path.startsWith(`/a/${topic}-0`);
+  const moved = [...source].filter(isOfLog).map(([path, entry]) => [`/b${path.slice(2)}`, entry] as const);
+  disk.restore(new Map([...[...disk.image()].filter((file) => !isOfLog(file)), ...moved]));
+}
+
+async function stopCleanly({ cluster }: DisksStage): Promise<void> {
+  await cluster.sim.complete(cluster.closeBroker(1));
+  cluster.crashBroker(1);
+}
+
+/** Partition 0 has moved to /b. The function puts the copy from before the move back into /a. */
+async function withOlderCopy(): Promise<{ stage: DisksStage; putBack: () => void }> {
+  const stage = await DisksStage.start({ brokers: 1 });
+  const old = subtree(stage.disk.image(), '/a', '/a');
+  await stage.move(0, '/b');
+  await stage.until(() => stage.directoryOf(0) === '/b');
+  await stage.write(0);
+  return { stage, putBack: () => stage.disk.restore(new Map([...old, ...subtree(stage.disk.image(), '/b', '/b')])) };
 }
 
 describe('a fault of one directory', () => {
@@ -107,6 +130,18 @@ describe('a fault of one directory', () => {
       await stage.until(() => cluster.isrOf(topic, 0).length === 2, 33_000);
       expect(cluster.isrOf(topic, 0)).toEqual([1, 3]);
     });
+  });
+
+  test('a segment is repaired if the batch before the entries of the journal is unreadable', async () => {
+    const stage = await DisksStage.start();
+    await stage.restart();
+    await stage.until(() => stage.cluster.isrOf(topic, 0).length === 3);
+    const path = `/a/${topic}-0/00000000000000000000.log`;
+    const syncedBytes = stage.disk.contentOf(path).length;
+    await stage.write(0);
+    stage.cluster.losePowerOfBroker(1);
+    await stage.restart(() => stage.disk.spoilSector(path, syncedBytes - 60, 'fails'));
+    await stage.expectWhole();
   });
 
   test('a broker starts with a full directory', async () => {
@@ -214,14 +249,59 @@ describe('a changed set of directories', () => {
   });
 
   test('a copy from before a move is quarantined', async () => {
-    const stage = await DisksStage.start({ brokers: 1 });
-    const old = subtree(stage.disk.image(), '/a', '/a');
-    await stage.move(0, '/b');
-    await stage.until(() => stage.directoryOf(0) === '/b');
-    await stage.write(0);
-    await stage.restart(() => stage.disk.restore(new Map([...old, ...subtree(stage.disk.image(), '/b', '/b')])));
+    const { stage, putBack } = await withOlderCopy();
+    await stage.restart(putBack);
     await stage.expectWhole();
     expect(stage.copiesOf(0)).toEqual(['/a/events-0.ID-stray', '/b/events-0']);
+  });
+
+  test('a copy from before a move does not lead if the directory of the current log fails during the start', async () => {
+    const { stage, putBack } = await withOlderCopy();
+    await stage.restart(() => [putBack(), stage.disk.failSyncs(`/b/${topic}-1`, Number.POSITIVE_INFINITY)]);
+    await stage.cluster.sim.runFor(40_000);
+    expect(stage.cluster.leaderOf(topic, 0)).toBeUndefined();
+    await stage.restart(() => stage.disk.stopFailingSyncs());
+    await stage.expectWhole();
+  });
+
+  test('a directory that fails during the quarantine of such a copy does not prevent the start', async () => {
+    const { stage, putBack } = await withOlderCopy();
+    const { detach } = LogLifecycle.prototype;
+    using _ = vi.spyOn(LogLifecycle.prototype, 'detach').mockImplementationOnce(function (...parameters) {
+      stage.disk.volume('/a').fail();
+      return detach.apply(this, parameters);
+    });
+    await stage.restart(putBack);
+    await stage.write(1);
+    expect((await stage.describe()).map(({ error }) => error?.code)).toEqual([
+      errorCodes.KAFKA_STORAGE_ERROR,
+      undefined,
+    ]);
+    await stage.restart(() => stage.disk.volume('/a').heal());
+    await stage.expectWhole();
+  });
+
+  test('a log that was moved by hand into a returning directory is served', async () => {
+    const stage = await DisksStage.start({ brokers: 1 });
+    await stage.restartWith('/a,/c');
+    await stage.write(0);
+    await stopCleanly(stage);
+    moveByHand(stage);
+    await stage.restartWith('/a,/b,/c');
+    await stage.expectWhole();
+    expect(stage.copiesOf(0)).toEqual(['/b/events-0']);
+  });
+
+  test('an older copy in another directory does not lead in the place of a missing log', async () => {
+    const stage = await DisksStage.start({ brokers: 1 });
+    await stopCleanly(stage);
+    const older = stage.disk.image();
+    await stage.restart();
+    await stage.write(0);
+    await stopCleanly(stage);
+    await stage.restart(() => moveByHand(stage, older));
+    await stage.write(1);
+    expect([stage.copiesOf(0), stage.cluster.leaderOf(topic, 0)]).toEqual([['/b/events-0'], undefined]);
   });
 
   test('foreign and copied directories are refused before anything changes', async () => {

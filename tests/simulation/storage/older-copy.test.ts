@@ -17,3 +17,23 @@ describe.each(['stopped', 'killed'] as const)(
     });
   },
 );
+
+test('a follower that refuses to truncate says so until the controller has replaced the leader', async () => {
+  const scenario = await OlderCopy.prepare('stopped');
+  const { cluster, faulty, intact } = scenario;
+  await scenario.onlyMember(faulty);
+  await scenario.start([faulty]);
+  const [id] = intact;
+  await cluster.restartBroker(id);
+  // The controller cannot learn of the refusal.
+  await cluster.sim.runUntil(() => cluster.broker(id).replicas.hosted.length > 0);
+  for (const each of cluster.coordinatorIds) cluster.sim.network.cut(`b${id}`, `c${each}`);
+  expect(await cluster.untilCondition(id, 'truncation-refused')).toMatch(
+    'the leader of events-0 lacks committed records',
+  );
+  cluster.sim.network.healAll();
+  await cluster.sim.runUntil(() => cluster.leaderOf(topic, 0) === id);
+  await cluster.sim.runFor(3_000);
+  expect(await scenario.values()).toEqual(scenario.acknowledged);
+  expect(cluster.broker(id).conditions.map(({ name }) => name)).not.toContain('truncation-refused');
+});

@@ -1,7 +1,9 @@
 // Row 82: a repair costs what the damage costs.
 
+import { crc32 } from 'node:zlib';
 import type { SimulatedNode } from '@naru/runtime/simulated';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { supportedFeatures } from '../../../services/broker/src/metadata/features.ts';
 import { Operator } from '../coordinators/operator.ts';
 
 const settings = { 'min.insync.replicas': 2, 'log.memory.bytes': 0, 'log.scrub.interval.ms': 3_600_000 };
@@ -51,6 +53,12 @@ describe('with other replicas', () => {
     ['a read that fails', 'running', (disk) => disk.spoilSector(pathOf(3), 450_000, 'fails'), 1],
     ['a read that hangs', 'running', (disk) => disk.spoilSector(pathOf(3), 450_000, 'hangs'), 1],
     ['a wrong bit on a nearly full disk', 'running', (disk) => [flip(6)(disk), disk.fillUpAfter(1_500_000)], 0],
+    [
+      'a wrong bit in the last segment of a nearly full disk',
+      'running',
+      (disk) => [flip(12)(disk), disk.fillUpAfter(500_000)],
+      0,
+    ],
     ['a missing first segment', 'stopped', lose(0), 0],
     ['a missing middle segment', 'stopped', lose(6), 0],
     ['a missing last segment', 'stopped', lose(12), 0],
@@ -71,6 +79,24 @@ describe('with other replicas', () => {
     expect((await operator.read('t')).map((value) => values.indexOf(value))).toEqual([...values.keys()]);
     expect([cluster.leaderOf('t', 0), cluster.failures]).toEqual([1, []]);
   });
+
+  test.each(['the leader is of a release that serves no ranges', 'the next segment is unreadable too'])(
+    'the whole log is fetched again if %s',
+    async (obstacle) => {
+      const { peer_assistance } = supportedFeatures;
+      onTestFinished(() => void Object.assign(supportedFeatures, { peer_assistance }));
+      if (obstacle.includes('release')) Object.assign(supportedFeatures, { peer_assistance: 0 });
+      const { cluster, disk } = await withSegments([1, 2, 3]);
+      const contents = () => [0, 3, 6, 9, 12].map((offset) => crc32(disk.contentOf(pathOf(offset))));
+      const intact = contents();
+      flip(6)(disk);
+      if (obstacle.includes('unreadable')) disk.spoilSector(pathOf(9), 0, 'fails');
+      await cluster.sim.complete(Promise.allSettled([cluster.logOf(1, 't')?.read(7, 1, 15)]));
+      await cluster.sim.runUntil(() => cluster.leaderOf('t', 0) === 2 && cluster.isrOf('t', 0).length === 3, 30_000);
+      const sentBytes = cluster.broker(2).replicas.traffic.replicationBytesOut.value;
+      expect([Math.ceil(sentBytes / segmentBytes), contents(), cluster.failures]).toEqual([5, intact, []]);
+    },
+  );
 
   test.each([Number.POSITIVE_INFINITY, 1_500_000])(
     'a power failure at any point of a repair loses nothing, with %d free bytes',

@@ -139,3 +139,10 @@ test('a sequential reader does not wait for each request to the store', async ()
   expect(await read()).toEqual(numbers(40));
   expect(sim.nowMs - startMs).toBeLessThan(12 * 200);
 });
+
+test('records that are due to leave the disks cause a round of the backup before its interval has passed', async () => {
+  const { sim, send, localStarts, read } = await tieredWorld();
+  await send(3);
+  await sim.runFor(70_000);
+  expect([localStarts(), await read()]).toEqual([[3, 3, 3], numbers(3)]);
+});

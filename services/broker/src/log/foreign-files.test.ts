@@ -121,6 +121,23 @@ test('the journal does not continue a segment from before a truncation', async (
   expect(await readAll(world, recovered)).toEqual(outdated);
 });
 
+test('the journal writes none of its later entries behind such a segment', async () => {
+  const world = new JournalWorld();
+  world.journalBytes = 64 * 1_048_576;
+  await world.start();
+  const log = await world.leasedLog();
+  for (const records of plain(3)) await world.write(log, records);
+  const restore = world.backUp('.log');
+  const sizeBytes = log.sizeBytes;
+  await world.complete(log.lifecycle.truncateTo(permit, 1));
+  await world.complete(log.assignEpoch(2, 1));
+  await world.write(log, Buffer.concat(plain(3)));
+  // These entries fill several of the windows in which the journal is read.
+  for (let i = 0; i < 1_000; i++) await world.write(log, batch(1, { valueBytes: 12_000 }));
+  const recovered = await world.afterPowerLoss(log, restore);
+  expect([recovered.damage?.offset, world.node.disk.files().get(world.pathsWith('.log')[0])]).toEqual([4, sizeBytes]);
+});
+
 test('an operator accepts a segment by deleting its proof', async () => {
   const { world, log } = await withOldFiles(['.log'], plain(3), plain(3));
   const accepted = await restarted(world, log, () => {

@@ -203,6 +203,15 @@ describe('row 57', () => {
     expect(again.damage).toMatchObject({ offset: 0, reason: expect.stringContaining('below the recovery point 12') });
   });
 
+  test('a truncation that finds a corrupt batch while it rebuilds the producer state reports damage', async () => {
+    const { world, log } = await flushedWorld('rebuild', 20);
+    const { disk } = world.node;
+    for (const path of disk.files().keys()) if (path.endsWith('.snapshot')) disk.truncateFile(path, 0);
+    disk.flipBit(world.path('00000000000000000000.log'), 8 * 100);
+    await world.complete(log.lifecycle.truncateTo(permit, 57));
+    expect(log.damage?.offset).toBe(0);
+  });
+
   test('a gap between segments is damage', async () => {
     const { world } = await flushedWorld('hole', 30);
     const paths = [...world.node.disk.files().keys()].filter((name) => name.endsWith('.log'));
@@ -212,6 +221,53 @@ describe('row 57', () => {
     const again = await world.open();
     expect(again.state.kind).toBe('damaged');
     expect(again.logEndOffset).toBe(24);
+  });
+});
+
+describe('the start and the end of a log', () => {
+  const markerOf = (offset: number) => `${`${offset}`.padStart(20, '0')}.logstart`;
+
+  test('the later of two marker files applies, as after a crash during a deletion', async () => {
+    const { world, log } = await flushedWorld('two markers', 4);
+    await world.complete(log.lifecycle.deleteRecordsBefore(permit, 6));
+    await world.complete(log.flush());
+    world.node.crash();
+    world.node.disk.writeAtRest(world.path(markerOf(3)), new Uint8Array());
+    world.node.disk.writeAtRest(`${dataDirectory}/log-start-offset-checkpoint`, formatCheckpoint([['topic', 0, 3]]));
+    expect((await world.open()).logStartOffset).toBe(6);
+  });
+
+  test('a segment that reappears below the start of an emptied log is removed', async () => {
+    const { world, log } = await flushedWorld('reappears', 4);
+    const { path } = lastSegment(world);
+    const content = world.node.disk.contentOf(path);
+    await world.complete(log.lifecycle.truncateFullyAndStartAt(permit, 100));
+    world.node.crash();
+    world.node.disk.loseFile(lastSegment(world).path);
+    world.node.disk.writeAtRest(path, content);
+    expect(await world.open()).toMatchObject({ logStartOffset: 100, logEndOffset: 100, damage: undefined });
+    expect(world.node.disk.files().has(path)).toBe(false);
+  });
+
+  test.each([
+    ['a clean shutdown', undefined],
+    ['a crash', 12],
+  ])('after %s, a recovery point without a checksum beyond the end means damage at %s', async (stop, damagedAt) => {
+    const { world, log } = await flushedWorld('unchecked', 4);
+    if (stop === 'a clean shutdown') await world.complete(world.manager.close(1));
+    world.node.crash();
+    const checkpoint = formatCheckpoint([['topic', 0, log.logEndOffset + 64]]);
+    world.node.disk.writeAtRest(`${dataDirectory}/recovery-point-offset-checkpoint`, checkpoint);
+    expect((await world.open()).damage?.offset).toBe(damagedAt);
+  });
+
+  test('row 64: a log start beyond the end that no marker file confirms deletes nothing', async () => {
+    const { world } = await flushedWorld('wrong start', 4);
+    await world.complete(world.manager.close(1));
+    world.node.crash();
+    world.node.disk.writeAtRest(`${dataDirectory}/log-start-offset-checkpoint`, formatCheckpoint([['topic', 0, 64]]));
+    world.node.disk.writeAtRest(world.path('leader-epoch-checkpoint'), formatCheckpoint([[0, 64]]));
+    expect(await world.open()).toMatchObject({ logStartOffset: 0, logEndOffset: 12 });
   });
 });
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { PartitionImage } from '../metadata/metadata-image.ts';
 import type { PartitionState } from '../metadata/partition-state.ts';
-import { targetOf } from './core/replica-lifecycle.ts';
+import { canSpare, targetOf } from './core/replica-lifecycle.ts';
 
 const leader = { brokerId: 1, brokerEpoch: 10 };
 const self = { brokerId: 2, brokerEpoch: 20 };
@@ -18,4 +18,13 @@ test.each<[string, boolean, Partial<PartitionState>]>([
   const state = { leader: 1, leaderEpoch: 3, isr: [leader], elr: [], controllerEpoch: 1, ...change };
   const image: PartitionImage = { replicas: [1, 2], adding: [], removing: [], state, stateVersion: 4, stateZxid: 30 };
   expect(targetOf(image, self, registrations)).toMatchObject({ kind: 'follower', mayRepair });
+});
+
+test('a log is neither deleted nor repaired while the metadata lacks its partition, its state or a leader', () => {
+  const image: PartitionImage = { replicas: [1, 2], adding: [], removing: [], stateVersion: -1, stateZxid: 0 };
+  expect(targetOf(undefined, self, registrations)).toEqual({ kind: 'closed' });
+  expect(targetOf(image, self, registrations)).toBeUndefined();
+  const ledBy = (id: number) => ({ leader: id, leaderEpoch: 3, isr: [leader], elr: [], controllerEpoch: 1 });
+  const states = [undefined, ledBy(-1), ledBy(1)];
+  expect(states.map((state) => canSpare({ ...image, state }, 1, 1))).toEqual([false, false, true]);
 });

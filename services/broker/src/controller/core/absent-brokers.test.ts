@@ -70,6 +70,22 @@ describe('absent brokers', () => {
     expect(planUnregistration(cluster.image, 1, 0, guard)).toMatchObject({ error: 'INVALID_REQUEST' });
     expect(planUnregistration(cluster.image, 7, 0, guard)).toMatchObject({ error: 'BROKER_ID_NOT_REGISTERED' });
   });
+
+  it('are unregistered once, and a repetition writes nothing', async () => {
+    const cluster = await ClusterModel.create([1, 2]);
+    await cluster.createTopic('t', [[1, 2]]);
+    cluster.kill(2);
+    await unregister(cluster, 2);
+    expect(planUnregistration(cluster.image, 2, 2, guard)).toEqual({ ok: true, multis: [] });
+  });
+
+  it('the refusal for a running broker names 20 of its partitions, and counts the others', async () => {
+    const cluster = await ClusterModel.create([1]);
+    await cluster.createTopic('t', Array(23).fill([1]));
+    expect(planUnregistration(cluster.image, 1, 0, guard)).toMatchObject({
+      message: expect.stringMatching(/t-0, .*t-19 and 3 more partitions; .*naru drain 1/),
+    });
+  });
 });
 
 describe('replicas of a new topic while brokers are away', () => {

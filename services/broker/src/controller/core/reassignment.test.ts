@@ -5,6 +5,7 @@ import { effectiveMinIsr, type Member } from '../../metadata/partition-state.ts'
 import { ClusterModel } from '../../metadata/testing/cluster-model.ts';
 import { encodeControllerEpoch } from '../../metadata/znode-codecs.ts';
 import { paths } from '../../metadata/znode-paths.ts';
+import { decideWithin } from './leader-election.ts';
 import { isMoving, type MoveResult, planCompletions, planMoves } from './reassignment.ts';
 import { decide, execute, ids, viewOf } from './testing/planned-cluster.ts';
 
@@ -61,6 +62,21 @@ async function complete(cluster: ClusterModel, minIsr = 2): Promise<boolean> {
   for (const multi of multis) await cluster.admin.write(multi);
   return multis.length > 0;
 }
+
+describe('the state of a partition that loses replicas', () => {
+  it('is not decided before the partition has a state', async () => {
+    const cluster = await ClusterModel.create([1, 2]);
+    await cluster.createTopic('t', [[1, 2]]);
+    expect(decideWithin(viewOf(cluster.image), topicOf(cluster), 0, [2])).toBeUndefined();
+  });
+
+  it('has no leader that the assignment lacks while another member can lead', async () => {
+    const cluster = await onBrokers([1, 2]);
+    await setIsr(cluster, [1, 5, 2]);
+    cluster.kill(1);
+    expect(decide(cluster)?.after.leader).toBe(2);
+  });
+});
 
 describe('a reassignment (KIP-455, row 13)', () => {
   it('adds replicas first: the target, then those to remove; none is removed before all added ones are in the ISR', async () => {

@@ -136,3 +136,16 @@ test('a checksum of release 0.6.0 verifies the checkpoint, and gets a name that 
   expect(recovered.leaderEpochs.wasVerified).toBe(true);
   expect(world.pathsWith('.epochcrc')).toEqual([path]);
 });
+
+test('a log fails if its disk is too full for the epoch checkpoint, and the marker files cannot be synced', async () => {
+  const { world, log } = await started();
+  await world.complete(follow(log, log.latestEpoch + 1));
+  world.node.disk.fillUpAfter(0);
+  const { disk } = world.node.runtime;
+  const { replaceFile } = disk;
+  vi.spyOn(disk, 'replaceFile').mockImplementation((...parameters) =>
+    replaceFile.apply(disk, parameters).finally(() => world.node.disk.failSyncs(log.directory)),
+  );
+  await expect(world.complete(log.flush())).rejects.toMatchObject({ code: 'failed' });
+  expect(log.state.kind).toBe('failed');
+});

@@ -1,8 +1,9 @@
 import { batchesOf } from '@naru/record';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { LogConfig } from '../log-config.ts';
 import { StorageError } from '../log-errors.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import { ProducerStateStore } from '../producers/producer-state-store.ts';
 import { compactConfig } from '../testing/compacted-log.ts';
 import { LogWorld, smallConfig } from '../testing/log-world.ts';
 import { permit } from '../testing/permit.ts';
@@ -287,6 +288,17 @@ describe('row 48: compaction', () => {
     }
     return count;
   };
+
+  test('markers stay while the disk has no room for a producer snapshot that follows them', async () => {
+    const writer = await oldTransactions('no snapshot');
+    using forget = vi.spyOn(ProducerStateStore.prototype, 'forgetBefore').mockResolvedValue(false);
+    for (let pass = 0; pass < 4; pass++) await cleanAgain(writer);
+    expect(await controlBatches(writer)).toBe(12);
+    forget.mockRestore();
+    for (let pass = 0; pass < 4; pass++) await cleanAgain(writer);
+    expect(await controlBatches(writer)).toBeLessThan(12);
+    await writer.check();
+  });
 
   test('a committed value survives later aborted ones, and markers go after their batches', async () => {
     const writer = await oldTransactions('values');

@@ -386,6 +386,12 @@ describe('an ISR change in flight', () => {
     expect(leader.proposals).toBe(1);
   });
 
+  test('a replica that is no longer assigned leaves the ISR without a wait for its lag', () => {
+    const leader = new Leader();
+    leader.effects.push(...leader.machine.replicasChanged([1, 2], 0));
+    expect(leader.proposal?.isr).toEqual([self, member(2)]);
+  });
+
   test('a leader stops leading when a committed ISR does not include it, or its registration has ended', () => {
     const seen = new Leader();
     seen.observe(stateOf([member(2)]), 8);
@@ -405,6 +411,24 @@ describe('roles', () => {
     expect(() => machine.follow({ leader: 2, leaderEpoch: 5 })).toThrow('R5');
     machine.follow({ leader: 2, leaderEpoch: 6 });
     expect(() => machine.follow({ leader: 3, leaderEpoch: 5 })).toThrow('R5');
+  });
+
+  test('a former leader commits nothing because of late fetches or metadata of its leadership', () => {
+    const leader = new Leader();
+    leader.machine.follow({ leader: 2, leaderEpoch: 6 });
+    leader.effects.length = 0;
+    for (const id of [2, 3]) leader.fetch(id, 10);
+    leader.observe(stateOf([self]), 8);
+    expect([...leader.effects, ...leader.machine.replicasChanged([1], 0)]).toEqual([]);
+    expect([leader.machine.role, leader.machine.highWatermark]).toEqual(['follower', 0]);
+  });
+
+  test('the high watermark stays between the log start and the log end (L3)', () => {
+    const { machine } = new Leader();
+    machine.follow({ leader: 2, leaderEpoch: 6 });
+    expect(machine.logStartMoved(4)).toEqual([{ kind: 'high-watermark-advanced', highWatermark: 4 }]);
+    const inverted = { logStartOffset: 5, logEndOffset: 4, writtenOffset: 4, flushedOffset: 4 };
+    expect(() => machine.truncated(inverted)).toThrow('L3');
   });
 
   test('a follower adopts the high watermark of its leader up to its own log end (L3)', () => {
