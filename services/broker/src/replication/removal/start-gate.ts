@@ -30,7 +30,7 @@ interface LogState {
   isCompleting?: boolean;
   /** `follow` waits for a round of the backup. */
   isPostponed?: boolean;
-  /** Repeats the latest call of `follow`. Only a response for the partition does so too, and an idle one has none. */
+  /** Repeats the latest call of `follow`, as the next response of the leader does. An idle partition has none. */
   followAgain?: () => void;
   deletion?: { readonly offset: number; readonly done: Promise<void> } | undefined;
   deleted?: DeletedRecords | undefined;
