@@ -267,7 +267,10 @@ describe('a changed set of directories', () => {
   test('a directory that fails during the quarantine of such a copy does not prevent the start', async () => {
     const { stage, putBack } = await withOlderCopy();
     const { detach } = LogLifecycle.prototype;
-    using _ = vi.spyOn(LogLifecycle.prototype, 'detach').mockImplementationOnce(function (...parameters) {
+    using _ = vi.spyOn(LogLifecycle.prototype, 'detach').mockImplementationOnce(function (
+      this: LogLifecycle,
+      ...parameters
+    ) {
       stage.disk.volume('/a').fail();
       return detach.apply(this, parameters);
     });

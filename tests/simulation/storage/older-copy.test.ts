@@ -23,7 +23,7 @@ test('a follower that refuses to truncate says so until the controller has repla
   const { cluster, faulty, intact } = scenario;
   await scenario.onlyMember(faulty);
   await scenario.start([faulty]);
-  const [id] = intact;
+  const [id = 0] = intact;
   await cluster.restartBroker(id);
   // The controller cannot learn of the refusal.
   await cluster.sim.runUntil(() => cluster.broker(id).replicas.hosted.length > 0);

@@ -135,7 +135,10 @@ test('the journal writes none of its later entries behind such a segment', async
   // These entries fill several of the windows in which the journal is read.
   for (let i = 0; i < 1_000; i++) await world.write(log, batch(1, { valueBytes: 12_000 }));
   const recovered = await world.afterPowerLoss(log, restore);
-  expect([recovered.damage?.offset, world.node.disk.files().get(world.pathsWith('.log')[0])]).toEqual([4, sizeBytes]);
+  expect([recovered.damage?.offset, world.node.disk.files().get(world.pathsWith('.log')[0] as string)]).toEqual([
+    4,
+    sizeBytes,
+  ]);
 });
 
 test('an operator accepts a segment by deleting its proof', async () => {

@@ -28,7 +28,8 @@ test('a follower neither appends nor removes records for a late response', async
   const { follower, replica, log } = partition;
   await world.lead(partition, 4, [1]);
   partition.append(batch(3), false);
-  const [former, current] = [5, 6].map((leaderEpoch) => ({ leader: 2, leaderEpoch }));
+  const former = { leader: 2, leaderEpoch: 5 };
+  const current = { leader: 2, leaderEpoch: 6 };
   for (const followed of [former, current]) replica.follow(followed);
   const response = { records: [batch(1)], highWatermark: 4, logStartOffset: 0 };
   expect(follower.replicate(former, 3, response)).toBe('ignored');

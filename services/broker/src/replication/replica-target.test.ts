@@ -21,7 +21,14 @@ test.each<[string, boolean, Partial<PartitionState>]>([
 });
 
 test('a log is neither deleted nor repaired while the metadata lacks its partition, its state or a leader', () => {
-  const image: PartitionImage = { replicas: [1, 2], adding: [], removing: [], stateVersion: -1, stateZxid: 0 };
+  const image: PartitionImage = {
+    replicas: [1, 2],
+    adding: [],
+    removing: [],
+    state: undefined,
+    stateVersion: -1,
+    stateZxid: 0,
+  };
   expect(targetOf(undefined, self, registrations)).toEqual({ kind: 'closed' });
   expect(targetOf(image, self, registrations)).toBeUndefined();
   const ledBy = (id: number) => ({ leader: id, leaderEpoch: 3, isr: [leader], elr: [], controllerEpoch: 1 });
