@@ -148,13 +148,22 @@ describe.concurrent('programs', () => {
     if (server instanceof Unavailable) context.skip(`change capture was left out: ${server.message}`);
   }, 900_000);
 
-  test.sequential('a program of release 0.5.0 continues with its tiered topic, dead jobs and sinks after a crash; routes remain', async () => {
-    const data = join(directory.path, 'data-0.5.0');
-    await extract(recorded('0.5.0/data.tar.gz'), data);
-    await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
-    await runProgram({ project, version: '0.5.0', mode: 'check', data, cluster });
-    expect(await missingRoutes('0.5.0', cluster)).toEqual([]);
-  }, 400_000);
+  test.sequential.each([
+    ['0.5.0', 'tiered topic, dead jobs and sinks'],
+    ['0.7.0', 'epochs, rules and joined stream'],
+    ['0.8.0', 'ordered queues'],
+    ['0.9.0', 'rotated files, gaps and check'],
+  ])(
+    'a program of release %s continues with its %s after a crash; routes remain',
+    async (version) => {
+      const data = join(directory.path, `data-${version}`);
+      await extract(recorded(`${version}/data.tar.gz`), data);
+      await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
+      await runProgram({ project, version, mode: 'check', data, cluster });
+      expect(await missingRoutes(version, cluster)).toEqual([]);
+    },
+    400_000,
+  );
 
   test.sequential('a program of release 0.6.0 continues with its schedules, store and merged topic after a crash; routes remain', async () => {
     const data = join(directory.path, 'data-0.6.0');
@@ -169,30 +178,6 @@ describe.concurrent('programs', () => {
       const found = await cluster.tool('kafka-get-offsets.sh', '--topic', 'unset-timestamps.*', '--time', time);
       expect(found.trim().split('\n')).toEqual([`unset-timestamps:0:${offset}`, `unset-timestamps-tiered:0:${offset}`]);
     }
-  }, 400_000);
-
-  test.sequential('a program of release 0.7.0 continues with its epochs, rules and joined stream after a crash; routes remain', async () => {
-    const data = join(directory.path, 'data-0.7.0');
-    await extract(recorded('0.7.0/data.tar.gz'), data);
-    await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
-    await runProgram({ project, version: '0.7.0', mode: 'check', data, cluster });
-    expect(await missingRoutes('0.7.0', cluster)).toEqual([]);
-  }, 400_000);
-
-  test.sequential('a program of release 0.8.0 continues with its ordered queues after a crash; routes remain', async () => {
-    const data = join(directory.path, 'data-0.8.0');
-    await extract(recorded('0.8.0/data.tar.gz'), data);
-    await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
-    await runProgram({ project, version: '0.8.0', mode: 'check', data, cluster });
-    expect(await missingRoutes('0.8.0', cluster)).toEqual([]);
-  }, 400_000);
-
-  test.sequential('a program of release 0.9.0 continues with its rotated files, gaps and check after a crash; routes remain', async () => {
-    const data = join(directory.path, 'data-0.9.0');
-    await extract(recorded('0.9.0/data.tar.gz'), data);
-    await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
-    await runProgram({ project, version: '0.9.0', mode: 'check', data, cluster });
-    expect(await missingRoutes('0.9.0', cluster)).toEqual([]);
   }, 400_000);
 });
 

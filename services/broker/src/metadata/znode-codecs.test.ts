@@ -282,3 +282,9 @@ it('a number above 2^53 − 1 is kept unchanged, beside one that earlier version
   expect(JSON.parse(Buffer.from(data).toString()).config).toEqual({ 'retention.ms': '9007199254740991' });
   expect(decodeConfig('/config/topics/t', data)).toEqual(config);
 });
+
+it('the former directories that release 0.9.0 has stored are read', () => {
+  const stored = '{"version":1,"directory_id":"new","features":{},"former":[{"directory_id":"old","since":15}]}';
+  const { former } = decodeDirectory('/brokers/directories/3', Buffer.from(stored));
+  expect(former).toEqual([{ directoryId: 'old', since: 15 }]);
+});
