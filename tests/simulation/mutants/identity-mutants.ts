@@ -252,15 +252,10 @@ export const identityMutants: readonly Mutant[] = [
     [
       'give-up-a-failed-deletion',
       'replication/removal/start-gate.ts',
-      "const deletion = this.#delete(log, permitted, 'a deletion by the leader').then(onAdvanced, (error: unknown) => {",
-      "const deletion = this.#delete(log, permitted, 'a deletion by the leader').then(onAdvanced, (error: unknown) => { throw error;",
+      "if (!(error instanceof StorageError) || error.code !== 'full') throw error;",
+      'throw error;',
     ],
-    [
-      'repeat-a-deletion-only-for-new-metadata',
-      'replication/removal/start-gate.ts',
-      'if (this.#trailing.has(state)) state.followAgain?.();',
-      '',
-    ],
+    ['log-every-repeated-deletion', 'replication/removal/start-gate.ts', 'state.refusedOffset = offset;', ''],
     [
       'delete-after-a-truncation',
       'replication/removal/start-gate.ts',

@@ -1,12 +1,13 @@
 // Row 78: no single node can order a deletion.
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { StorageError } from '../../../services/broker/src/log/log-errors.ts';
 import { permit } from '../../../services/broker/src/log/testing/permit.ts';
 import { supportedFeatures } from '../../../services/broker/src/metadata/features.ts';
 import { DeletedRecords } from '../../../services/broker/src/replication/removal/deleted-records.ts';
 import { RemovalDelay } from '../../../services/broker/src/replication/removal/removal-delay.ts';
 import { Operator } from '../coordinators/operator.ts';
+import { SimulatedCluster } from '../simulated-cluster.ts';
+import { RunLog } from '../swarm/run-log.ts';
 
 const settings = {
   'min.insync.replicas': 2,
@@ -107,29 +108,52 @@ test('brokers that record no deletions, as before an upgrade, follow the deletio
   expect([startsOf(operator), state?.deletedBelow]).toEqual([[2, 2, 2], undefined]);
 });
 
-describe('the follower of an idle partition repeats a failed deletion', () => {
-  async function expectRepetition(operator: Operator, endFault: () => void): Promise<void> {
-    const { cluster } = operator;
-    await expect(deleteBefore(operator, 2)).rejects.toThrow(/timed out|no response within/);
-    expect(startsOf(operator)).toEqual([2, 2, 0]);
-    endFault();
-    await cluster.sim.runFor(10_000);
-    expect([startsOf(operator), cluster.isrOf('t', 0).length, cluster.failures]).toEqual([[2, 2, 2], 3, []]);
-    await deleteBefore(operator, 2);
+describe('a deletion within a segment of an idle partition, on a full disk', () => {
+  /** Retention is suspended, so that nothing but the deletion itself leads to another attempt. */
+  async function withFullDisk(brokerId: number, replicas: number[]) {
+    const lines: string[] = [];
+    const log = new RunLog((line) => lines.push(line));
+    const brokerConfig = { ...settings, 'log.retention.check.interval.ms': 3_600_000 };
+    const cluster = await SimulatedCluster.start({ seed: 1, brokerConfig, logger: (name) => log.loggerOf(name) });
+    const operator = new Operator(cluster);
+    await operator.create('t', [replicas], { 'min.insync.replicas': '1' });
+    for (const value of values) await operator.send('t', value);
+    const { disk } = cluster.node(`b${brokerId}`);
+    disk.fillUpAfter(0);
+    const countOf = (text: string) =>
+      lines.filter((line) => line.includes(`b${brokerId}`) && line.includes(text)).length;
+    return { operator, cluster, countOf, free: () => disk.fillUpAfter(Number.POSITIVE_INFINITY) };
   }
 
-  test('when its broker reports that the disk has room again', async () => {
-    const operator = await withRecords({ 'log.retention.check.interval.ms': 300_000 });
-    const { disk } = operator.cluster.node('b3');
-    disk.fillUpAfter(0);
-    await expectRepetition(operator, () => disk.fillUpAfter(Number.POSITIVE_INFINITY));
+  test('is repeated by a follower until it has room, and is logged once', async () => {
+    const { operator, cluster, countOf, free } = await withFullDisk(3, [1, 2, 3]);
+    await expect(deleteBefore(operator, 2)).rejects.toThrow(/timed out|no response within/);
+    await cluster.sim.runFor(20_000);
+    expect(startsOf(operator)).toEqual([2, 2, 0]);
+    free();
+    await cluster.sim.runFor(10_000);
+    expect([startsOf(operator), cluster.isrOf('t', 0).length, cluster.failures]).toEqual([[2, 2, 2], 3, []]);
+    expect(['removing records', 'could not move the log start offset'].map(countOf)).toEqual([1, 1]);
+    await deleteBefore(operator, 2);
   });
 
-  test('at the next check of retention, if the shortage was too brief to be reported', async () => {
-    const operator = await withRecords();
-    const { lifecycle } = operator.cluster.logOf(3, 't') ?? expect.unreachable();
-    const deletion = vi.spyOn(lifecycle, 'deleteRecordsBefore').mockRejectedValue(new StorageError('full', 'no space'));
-    await expectRepetition(operator, () => deletion.mockRestore());
+  test('is no longer repeated by a follower that has stopped', async () => {
+    const { operator, cluster } = await withFullDisk(3, [1, 2, 3]);
+    await expect(deleteBefore(operator, 2)).rejects.toThrow(/timed out|no response within/);
+    const { lifecycle } = cluster.logOf(3, 't') ?? expect.unreachable();
+    await cluster.sim.complete(cluster.closeBroker(3));
+    using attempts = vi.spyOn(lifecycle, 'deleteRecordsBefore');
+    await cluster.sim.runFor(10_000);
+    expect([attempts.mock.calls.length, cluster.failures]).toEqual([0, []]);
+  });
+
+  test('fails on a leader, and succeeds when the request is repeated with room', async () => {
+    const { operator, free } = await withFullDisk(1, [1]);
+    await expect(deleteBefore(operator, 2)).rejects.toThrow(/the disk is full/);
+    expect(await operator.read('t')).toEqual(values);
+    free();
+    await deleteBefore(operator, 2);
+    expect(startsOf(operator)[0]).toBe(2);
   });
 });
 

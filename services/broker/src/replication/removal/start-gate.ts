@@ -1,4 +1,4 @@
-import { within } from '@naru/runtime';
+import { type Timer, within } from '@naru/runtime';
 import type { Manifest } from '../../backup-core/manifest.ts';
 import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
 import { StorageError } from '../../log/log-errors.ts';
@@ -19,6 +19,8 @@ const recordAttempts = 3;
 /** Group coordinators normally ask about a deletion within seconds. */
 const rememberedMs = 600_000;
 const surveyMsMax = 2_000;
+/** A follower repeats a deletion that lacked space this often. */
+const repeatMs = 2_000;
 
 /** The work in progress on the start of one log. Its parts can overlap. */
 interface LogState {
@@ -30,8 +32,11 @@ interface LogState {
   isCompleting?: boolean;
   /** `follow` waits for a round of the backup. */
   isPostponed?: boolean;
-  /** Repeats the latest call of `follow`, as the next response of the leader does. An idle partition has none. */
+  /** Repeats the latest call of `follow`. */
   followAgain?: () => void;
+  /** The offset of the last deletion of a follower that lacked space. Only its first attempt is logged. */
+  refusedOffset?: number;
+  repetition?: Timer | undefined;
   deletion?: { readonly offset: number; readonly done: Promise<void> } | undefined;
   deleted?: DeletedRecords | undefined;
   /** What the followers have reported, if this broker has led the log. */
@@ -45,10 +50,7 @@ export class StartGate implements CleanupGate {
   readonly #options: GateOptions;
   readonly #expiry: Expiry;
   readonly #states = new WeakMap<PartitionLog, LogState>();
-  /**
-   * Logs that start before the leader, and that must not wait for its next response: their deletion has failed, or they
-   * are tiered, and the leader's start stays when remote records are deleted.
-   */
+  /** Tiered logs that start before the leader, whose start stays when remote records are deleted. */
   readonly #trailing = new Set<LogState>();
 
   constructor(context: GateContext) {
@@ -81,9 +83,8 @@ export class StartGate implements CleanupGate {
   }
 
   async applyRetention(log: PartitionLog): Promise<void> {
-    const state = this.#stateOf(log);
-    if (this.#trailing.has(state)) state.followAgain?.();
     if (this.#expiry.startOf(log) === log.logStartOffset) return this.#expire(log);
+    const state = this.#stateOf(log);
     if (state.isLoading) return;
     state.isLoading = true;
     // Not awaited, so that the other logs do not wait for the store.
@@ -170,11 +171,23 @@ export class StartGate implements CleanupGate {
       withheld.set(log, { reason, retry });
     } else if (Math.max(permitted, log.logStartOffset) < leaderStart) this.#trailing.add(state);
     if (state.isPostponed || this.#postpones(log, permitted)) return;
-    const deletion = this.#delete(log, permitted, 'a deletion by the leader').then(onAdvanced, (error: unknown) => {
-      this.#trailing.add(state);
-      throw error;
+    const onFailed = (error: unknown): void => this.#repeatIfFull(state, permitted, error);
+    void this.#logFailure(log, this.#delete(log, permitted, 'a deletion by the leader').then(onAdvanced, onFailed));
+  }
+
+  /**
+   * The next response of the leader would repeat the deletion, but an idle partition has none. Throws the error unless
+   * the same deletion has lacked space before.
+   */
+  #repeatIfFull(state: LogState, offset: number, error: unknown): void {
+    if (!(error instanceof StorageError) || error.code !== 'full') throw error;
+    state.repetition ??= this.#options.runtime.timers.after(repeatMs, () => {
+      state.repetition = undefined;
+      state.followAgain?.();
     });
-    void this.#logFailure(log, deletion);
+    if (state.refusedOffset === offset) return;
+    state.refusedOffset = offset;
+    throw error;
   }
 
   #postpones(log: PartitionLog, offset: number): boolean {
@@ -284,7 +297,9 @@ export class StartGate implements CleanupGate {
     const state = this.#stateOf(log);
     const running = state.deletion;
     if (offset <= (running?.offset ?? log.logStartOffset)) return running?.done;
-    const permit = this.#context.announce(log, log.logStartOffset, offset, reason);
+    const context = this.#context;
+    const isAnnounced = offset === state.refusedOffset;
+    const permit = isAnnounced ? context.permit : context.announce(log, log.logStartOffset, offset, reason);
     const done = log.lifecycle.deleteRecordsBefore(permit, offset).finally(() => {
       state.deletion = undefined;
     });
