@@ -1,7 +1,9 @@
 import { parseBrokerConfig } from '@naru/broker';
 import { errorCodes } from '@naru/kafka-protocol';
+import { DiskError } from '@naru/runtime';
 import type { DiskImage } from '@naru/runtime/simulated';
 import { describe, expect, test, vi } from 'vitest';
+import { ExpectedLogs } from '../../../services/broker/src/log/expected-logs.ts';
 import { LogLifecycle } from '../../../services/broker/src/log/log-lifecycle.ts';
 import { DisksStage, topic } from './disks-stage.ts';
 
@@ -257,10 +259,18 @@ describe('a changed set of directories', () => {
 
   test('a copy from before a move does not lead if the directory of the current log fails during the start', async () => {
     const { stage, putBack } = await withOlderCopy();
-    await stage.restart(() => [putBack(), stage.disk.failSyncs(`/b/${topic}-1`, Number.POSITIVE_INFINITY)]);
+    const { compare } = ExpectedLogs.prototype;
+    // The last step of loading a directory.
+    using loaded = vi.spyOn(ExpectedLogs.prototype, 'compare');
+    loaded.mockImplementation(async function (this: ExpectedLogs, logs, names) {
+      await compare.call(this, logs, names);
+      if ([...logs].some(({ directory }) => directory.startsWith('/b/')))
+        throw new DiskError('io', '/b/log-manifest', 'the disk has failed');
+    });
+    await stage.restart(putBack);
     await stage.cluster.sim.runFor(40_000);
     expect(stage.cluster.leaderOf(topic, 0)).toBeUndefined();
-    await stage.restart(() => stage.disk.stopFailingSyncs());
+    await stage.restart(() => loaded.mockRestore());
     await stage.expectWhole();
   });
 

@@ -170,6 +170,22 @@ describe('with a single replica', () => {
     }
   });
 
+  test('a segment that disappears during its salvage ends the log there, and the later segments are quarantined', async () => {
+    const { operator, cluster, disk, whileStopped } = await withSegments([1]);
+    await whileStopped(() => flip(6)(disk));
+    await cluster.sim.runFor(500);
+    await cluster.sim.complete(Promise.allSettled([cluster.logOf(1, 't')?.read(7, 1, 15)]));
+    await cluster.sim.runFor(500);
+    const election = operator.client.admin().electLeaders('unclean');
+    await cluster.sim.runUntil(() => disk.files().has('/data/t-0/repair.cleaned'));
+    lose(6)(disk);
+    await cluster.sim.complete(Promise.resolve(election));
+    await operator.send('t', '15');
+    expect((await readCommitted(operator)).map(([, number]) => number)).toEqual([0, 1, 2, 3, 4, 5, 6, 15]);
+    const quarantined = [...disk.files().keys()].filter((path) => /-stray.*0(09|12)\.log$/.test(path));
+    expect([quarantined.length, cluster.failures]).toEqual([2, []]);
+  });
+
   test('a crash while the damaged segment is quarantined and not yet replaced costs no intact record', async () => {
     const { operator, cluster, disk, whileStopped } = await withSegments([1]);
     await whileStopped(() => flip(6)(disk));
