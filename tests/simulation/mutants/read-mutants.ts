@@ -22,6 +22,22 @@ export const readMutants: readonly Mutant[] = [
     ...replaced,
   },
   {
+    name: 'fence-a-producer-without-confirmation',
+    file: 'services/broker/src/transactions/coordinator/transaction-coordinator.ts',
+    line: "if (refused.error === 'CONCURRENT_TRANSACTIONS') return refused;",
+    wrong: 'return refused;',
+    ...replaced,
+    guard: 'row 65: C15',
+  },
+  {
+    name: 'refuse-offsets-of-a-transaction-without-confirmation',
+    file: `${requests}transactions/commit-offsets.ts`,
+    line: 'const isCurrent = (partition: Partition) => leaders.confirm(partition);',
+    wrong: 'const isCurrent = async () => true;',
+    ...replaced,
+    guard: 'row 65: C15',
+  },
+  {
     name: 'accept-heartbeats-without-confirmation',
     file: `${requests}groups/replaced-coordinator.ts`,
     line: 'if (!leaders.mayMissElections) return false;',

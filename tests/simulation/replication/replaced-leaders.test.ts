@@ -4,7 +4,15 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { taskLists } from '../../../services/broker/src/groups/streams/task-set.ts';
 import { topologyOf } from '../../../services/broker/src/groups/streams/testing/topologies.ts';
 import { KafkaPeer } from '../../../services/broker/src/listeners/testing/kafka-peer.ts';
-import { offsets, TransactionStage, topic } from '../transactions/transaction-stage.ts';
+import { transactionProtocols } from '../swarm/parameters.ts';
+import {
+  firstBatch,
+  offsets,
+  states,
+  TransactionStage,
+  topic,
+  transactionalId,
+} from '../transactions/transaction-stage.ts';
 
 const groupId = 'copiers';
 const [latest, earliest, maxTimestamp] = [-1, -2, -3];
@@ -224,4 +232,80 @@ describe.each(['classic', 'consumer', 'streams'] as const)('the heartbeat of a %
     await cluster.sim.runFor(20_000);
     expect(await heartbeat()).toMatchObject({ errorCode: errorCodes.NONE });
   });
+});
+
+describe.each(transactionProtocols)('a transactional producer with the protocol %s (C15)', (protocol) => {
+  type Producer = TransactionStage['producer'];
+  const { NONE, NOT_COORDINATOR, INVALID_PRODUCER_EPOCH, PRODUCER_FENCED } = errorCodes;
+
+  /** The errors of EndTxn and InitProducerId. */
+  async function errorsAt(brokerId: number, producer: Producer): Promise<number[]> {
+    const calls = stage.calls(protocol, brokerId);
+    const { sim } = stage.cluster;
+    const responses = [
+      await sim.complete(calls.end(producer, true)),
+      await sim.complete(calls.begin(60_000, producer)),
+    ];
+    return responses.map(({ errorCode }) => errorCode);
+  }
+
+  async function renewed(): Promise<Producer> {
+    const begun = await stage.cluster.sim.complete(stage.calls(protocol).begin(60_000, undefined));
+    return begun.producer ?? expect.unreachable();
+  }
+
+  /** Broker `one` still takes itself for the coordinator. The producer has its epoch from the successor. */
+  async function afterFailover(): Promise<Producer> {
+    const { one, other, controller } = stage;
+    await stage.move(states, [one, other, controller]);
+    cut(one, 'c1');
+    await stage.move(states, [other, controller]);
+    const producer = await renewed();
+    expect(stage.replica(states, one).isLeader, 'in its own view').toBe(true);
+    return producer;
+  }
+
+  test('is not fenced by a replaced coordinator', async () => {
+    expect(await errorsAt(stage.one, await afterFailover())).toEqual([NOT_COORDINATOR, NOT_COORDINATOR]);
+  });
+
+  test('writes to a leader that first asks a replaced coordinator', async () => {
+    const { sim } = stage.cluster;
+    const [producer, calls] = [await afterFailover(), stage.calls(protocol)];
+    if (protocol === 'first') await sim.complete(calls.addPartitions(producer, topic, [0]));
+    const produced = calls.produce(firstBatch(producer));
+    await sim.runFor(100);
+    sim.network.healAll();
+    expect(await sim.complete(produced)).toBe(NONE);
+  });
+
+  test.each(['the coordinators', 'its followers'])('is fenced by a current coordinator without %s', async (lost) => {
+    const { one, other, controller, producer, cluster } = stage;
+    await stage.move(states, [one, other, controller]);
+    for (let i = 0; i < 2; i++) await renewed();
+    cut(one, ...(lost === 'the coordinators' ? ['c1'] : [`b${other}`, `b${controller}`]));
+    expect(await errorsAt(one, producer)).toEqual([PRODUCER_FENCED, PRODUCER_FENCED]);
+    expect(await cluster.sim.complete(stage.calls(protocol).produce(firstBatch(producer)))).toBe(
+      INVALID_PRODUCER_EPOCH,
+    );
+  });
+});
+
+test('a replaced group coordinator does not fail a transaction for a member that it does not know (C15)', async () => {
+  const { one, other, controller, producer } = stage;
+  await stage.move(states, [controller]);
+  cut(one, 'c1');
+  await stage.move(offsets, [other, controller]);
+  const errorAt = async (brokerId: number) => {
+    const member = { groupId, memberId: 'of the successor', generationId: 7, groupInstanceId: null };
+    const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }];
+    const ofProducer = { transactionalId, producerId: producer.id, producerEpoch: producer.epoch };
+    const request = { ...member, ...ofProducer, topics: [{ name: topic, partitions }] };
+    return (await call(brokerId, apis.txnOffsetCommit, 5, request)).topics[0]?.partitions[0]?.errorCode;
+  };
+  expect(stage.replica(offsets, one).isLeader, 'in its own view').toBe(true);
+  expect([await errorAt(one), await errorAt(other)]).toEqual([
+    errorCodes.NOT_COORDINATOR,
+    errorCodes.ILLEGAL_GENERATION,
+  ]);
 });

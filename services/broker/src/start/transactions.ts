@@ -39,11 +39,11 @@ export function coordinateTransactions(
 ): Transactions {
   const { config, runtime, logger, parts } = context;
   const { clock, timers } = runtime;
-  const { replicas, peers, deadlines, turnEnd, witnesses } = replication;
+  const { replicas, peers, deadlines, turnEnd, witnesses, leaders } = replication;
   const { publisher } = cluster;
   const brokerId = config['broker.id'];
   const markers = new MarkerWriter(replicas, groups.coordinator.offsetMarkers, new TurnScheduler(runtime));
-  const shared = { brokerId, publisher, peers, timers, turnEnd, clock, logger };
+  const shared = { brokerId, publisher, peers, timers, turnEnd, clock, logger, leaders };
   const sender = new MarkerSender({ ...shared, writeHere: markers.write });
   const coordinator = new TransactionCoordinator({
     ...shared,
@@ -74,6 +74,6 @@ export function coordinateTransactions(
     joinTransaction: (request) => joinTransaction(coordinator, request),
     writeMarkers: markers.write,
   };
-  const links = new TransactionLinks({ ...shared, leaders: replication.leaders, joinHere: peer.joinTransaction });
+  const links = new TransactionLinks({ ...shared, joinHere: peer.joinTransaction });
   return { coordinator, lookup, links, markers, sender, peer, patterns: new CostlyPatterns(workersOf(runtime)) };
 }

@@ -89,7 +89,7 @@ export interface CommitVariant {
 
 /** TxnOffsetCommit: responds when the offsets are replicated. They take effect when the transaction is committed. */
 async function commitTransactionOffsets(
-  { groups: { coordinator }, links }: TransactionOffsetDependencies,
+  { groups: { coordinator, leaders }, links }: TransactionOffsetDependencies,
   { transactionalId, producer, commit }: Request,
   { isRegistered = false, knowsAbsentGroups = false }: CommitVariant = {},
 ): Promise<groups.OffsetCommitResponse> {
@@ -103,7 +103,9 @@ async function commitTransactionOffsets(
     return error === 'NOT_ENOUGH_REPLICAS' ? 'COORDINATOR_NOT_AVAILABLE' : error;
   };
   const member = { groupId, claim: { memberId, instanceId, generation } };
-  const errors = (await commitOffsetsInTransaction(coordinator, member, offsets, { producer, join })).map((error) =>
+  const isCurrent = (partition: Partition) => leaders.confirm(partition);
+  const results = await commitOffsetsInTransaction(coordinator, member, offsets, { producer, join }, isCurrent);
+  const errors = results.map((error) =>
     error === 'GROUP_ID_NOT_FOUND' && !knowsAbsentGroups ? 'ILLEGAL_GENERATION' : error,
   );
   return {

@@ -13,12 +13,13 @@ import type { MemoryBudget } from '../../memory/budget.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { ProducerIdsUnavailableError } from '../../metadata/producer-ids.ts';
+import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import { Shards } from '../../state-topics/shards.ts';
 import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import { type AddPartitions, addPartitions, isInTransaction } from '../core/add-partitions.ts';
-import type { Decision, Refused } from '../core/decision.ts';
+import { type Decision, isRefused, type Refused } from '../core/decision.ts';
 import { completed, type EndTransaction, endTransaction } from '../core/end-transaction.ts';
 import { fencing } from '../core/fencing.ts';
 import { type InitProducer, initProducer } from '../core/init-producer.ts';
@@ -50,6 +51,7 @@ export interface PreparedTransaction {
 export interface TransactionCoordinatorOptions {
   readonly brokerId: number;
   readonly replicas: ReplicaManager;
+  readonly leaders: LeaderConfirmation;
   readonly memory: MemoryBudget;
   readonly publisher: MetadataPublisher;
   readonly settings: TransactionSettings;
@@ -207,7 +209,8 @@ export class TransactionCoordinator {
   ): Promise<KafkaErrorName | undefined> {
     const found = await this.#shards.findLoaded(transactionalId, waitMsMax);
     if (!found.ok) return found.error;
-    return isInTransaction(found.shard.stateOf(transactionalId, this.#nowMs), { producer, topics });
+    const error = isInTransaction(found.shard.stateOf(transactionalId, this.#nowMs), { producer, topics });
+    return error && (await this.#confirmed(found.shard, { error })).error;
   }
 
   describe(transactionalId: string): Transaction | Refused {
@@ -251,7 +254,7 @@ export class TransactionCoordinator {
         if (leftMs <= 0) return { error: 'CONCURRENT_TRANSACTIONS' };
         await shard.nextState(transactionalId, leftMs);
       } else if (decision.kind === 'answer') {
-        return decision.answer;
+        return isRefused(decision.answer) ? this.#confirmed(shard, decision.answer) : decision.answer;
       } else if (decision.kind === 'take-producer-id') {
         producerId = await newProducerId().catch(whenUnavailable);
         if (producerId === undefined) return { error: 'COORDINATOR_NOT_AVAILABLE' };
@@ -261,6 +264,15 @@ export class TransactionCoordinator {
         if (decision.answer !== undefined) return decision.answer;
       }
     }
+  }
+
+  /**
+   * A refusal needs no write, so a coordinator that has been replaced would send it too, and would fence a producer
+   * that has continued with the successor (row 65).
+   */
+  async #confirmed(shard: TransactionShard, refused: Refused): Promise<Refused> {
+    if (refused.error === 'CONCURRENT_TRANSACTIONS') return refused;
+    return (await this.#options.leaders.confirm(shard.partition)) ? refused : { error: 'NOT_COORDINATOR' };
   }
 
   get #nowMs(): number {
