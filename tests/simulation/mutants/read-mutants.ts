@@ -24,10 +24,18 @@ export const readMutants: readonly Mutant[] = [
   {
     name: 'fence-a-producer-without-confirmation',
     file: 'services/broker/src/transactions/coordinator/transaction-coordinator.ts',
-    line: "if (refused.error === 'CONCURRENT_TRANSACTIONS') return refused;",
-    wrong: 'return refused;',
+    line: 'return (await this.#confirmed(found.shard, { error })).error;',
+    wrong: 'return error;',
     ...replaced,
     guard: 'row 65: C15',
+  },
+  {
+    name: 'acknowledge-a-commit-without-confirmation',
+    file: 'services/broker/src/transactions/coordinator/transaction-coordinator.ts',
+    line: 'return hasWritten ? decision.answer : this.#confirmed(shard, decision.answer);',
+    wrong: "return 'error' in Object(decision.answer) ? this.#confirmed(shard, decision.answer) : decision.answer;",
+    ...replaced,
+    guard: 'row 65',
   },
   {
     name: 'refuse-offsets-of-a-transaction-without-confirmation',

@@ -1,9 +1,10 @@
 // Row 65: a leader that has been replaced, but has not learned of it yet, is still reachable by its clients.
 import { type Api, apis, type Decoded, type Encodable, errorCodes, type Fields } from '@naru/kafka-protocol';
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { taskLists } from '../../../services/broker/src/groups/streams/task-set.ts';
 import { topologyOf } from '../../../services/broker/src/groups/streams/testing/topologies.ts';
 import { KafkaPeer } from '../../../services/broker/src/listeners/testing/kafka-peer.ts';
+import { LeaderConfirmation } from '../../../services/broker/src/replication/leader-confirmation.ts';
 import { transactionProtocols } from '../swarm/parameters.ts';
 import {
   firstBatch,
@@ -265,6 +266,23 @@ describe.each(transactionProtocols)('a transactional producer with the protocol 
     return producer;
   }
 
+  test('pays for no confirmation in consecutive transactions', async () => {
+    const { sim } = stage.cluster;
+    const calls = stage.calls(protocol);
+    await stage.move(states, [stage.one, stage.other, stage.controller]);
+    using confirm = vi.spyOn(LeaderConfirmation.prototype, 'confirm');
+    let producer = await renewed();
+    for (let offset = 0; offset < 3; offset++) {
+      const errors = [
+        await sim.complete(calls.commitOffset(producer, { group: groupId, topic, partition: 0, offset })),
+      ];
+      const ended = await sim.complete(calls.end(producer, true));
+      expect([...errors, ended.errorCode]).toEqual([NONE, NONE]);
+      if (protocol !== 'first') producer = ended.producer ?? expect.unreachable();
+    }
+    expect(confirm).not.toHaveBeenCalled();
+  });
+
   test('is not fenced by a replaced coordinator', async () => {
     expect(await errorsAt(stage.one, await afterFailover())).toEqual([NOT_COORDINATOR, NOT_COORDINATOR]);
   });
@@ -289,6 +307,22 @@ describe.each(transactionProtocols)('a transactional producer with the protocol 
       INVALID_PRODUCER_EPOCH,
     );
   });
+});
+
+test('a replaced coordinator does not take a commit of the first protocol for a retry of the previous one', async () => {
+  const { one, other, controller, producer } = stage;
+  const { sim } = stage.cluster;
+  const calls = stage.calls('first');
+  await stage.move(states, [one, other, controller]);
+  await sim.complete(calls.addPartitions(producer, topic, [0]));
+  await sim.complete(calls.end(producer, true));
+  await sim.runFor(1_000);
+  cut(one, 'c1');
+  await stage.move(states, [other, controller]);
+  expect(await sim.complete(calls.addPartitions(producer, topic, [0]))).toBe(errorCodes.NONE);
+  expect(stage.replica(states, one).isLeader, 'in its own view').toBe(true);
+  const { errorCode } = await sim.complete(stage.calls('first', one).end(producer, true));
+  expect(errorCode).toBe(errorCodes.NOT_COORDINATOR);
 });
 
 test('a replaced group coordinator does not fail a transaction for a member that it does not know (C15)', async () => {

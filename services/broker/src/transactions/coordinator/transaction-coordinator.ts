@@ -19,7 +19,7 @@ import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import { Shards } from '../../state-topics/shards.ts';
 import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import { type AddPartitions, addPartitions, isInTransaction } from '../core/add-partitions.ts';
-import { type Decision, isRefused, type Refused } from '../core/decision.ts';
+import type { Decision, Refused } from '../core/decision.ts';
 import { completed, type EndTransaction, endTransaction } from '../core/end-transaction.ts';
 import { fencing } from '../core/fencing.ts';
 import { type InitProducer, initProducer } from '../core/init-producer.ts';
@@ -210,7 +210,8 @@ export class TransactionCoordinator {
     const found = await this.#shards.findLoaded(transactionalId, waitMsMax);
     if (!found.ok) return found.error;
     const error = isInTransaction(found.shard.stateOf(transactionalId, this.#nowMs), { producer, topics });
-    return error && (await this.#confirmed(found.shard, { error })).error;
+    if (error === undefined || error === 'CONCURRENT_TRANSACTIONS') return error;
+    return (await this.#confirmed(found.shard, { error })).error;
   }
 
   describe(transactionalId: string): Transaction | Refused {
@@ -239,6 +240,7 @@ export class TransactionCoordinator {
     const { clock, newProducerId } = this.#options;
     const untilMs = clock.monotonicMs() + waitMsMax;
     let producerId: number | undefined;
+    let hasWritten = false;
     for (;;) {
       const leftMs = untilMs - clock.monotonicMs();
       const found = await this.#shards.findLoaded(transactionalId, leftMs);
@@ -254,7 +256,7 @@ export class TransactionCoordinator {
         if (leftMs <= 0) return { error: 'CONCURRENT_TRANSACTIONS' };
         await shard.nextState(transactionalId, leftMs);
       } else if (decision.kind === 'answer') {
-        return isRefused(decision.answer) ? this.#confirmed(shard, decision.answer) : decision.answer;
+        return hasWritten ? decision.answer : this.#confirmed(shard, decision.answer);
       } else if (decision.kind === 'take-producer-id') {
         producerId = await newProducerId().catch(whenUnavailable);
         if (producerId === undefined) return { error: 'COORDINATOR_NOT_AVAILABLE' };
@@ -262,17 +264,17 @@ export class TransactionCoordinator {
         const outcome = await shard.write(transactionalId, decision.next);
         if (outcome !== 'committed') return { error: errorOf[outcome] };
         if (decision.answer !== undefined) return decision.answer;
+        hasWritten = true;
       }
     }
   }
 
   /**
-   * A refusal needs no write, so a coordinator that has been replaced would send it too, and would fence a producer
-   * that has continued with the successor (row 65).
+   * A coordinator that has been replaced cannot write, but it could respond from its outdated state (row 65). It would
+   * fence a producer that has continued with the successor, or take its commit for a retry of the previous one.
    */
-  async #confirmed(shard: TransactionShard, refused: Refused): Promise<Refused> {
-    if (refused.error === 'CONCURRENT_TRANSACTIONS') return refused;
-    return (await this.#options.leaders.confirm(shard.partition)) ? refused : { error: 'NOT_COORDINATOR' };
+  async #confirmed<Answer>(shard: TransactionShard, answer: Answer): Promise<Answer | Refused> {
+    return (await this.#options.leaders.confirm(shard.partition)) ? answer : { error: 'NOT_COORDINATOR' };
   }
 
   get #nowMs(): number {

@@ -24,10 +24,6 @@ export type Decision<Answer> =
 
 export const wait = { kind: 'wait' } as const;
 
-export function isRefused(value: unknown): value is Refused {
-  return typeof value === 'object' && value !== null && 'error' in value;
-}
-
 export function refuse(error: KafkaErrorName): { readonly kind: 'answer'; readonly answer: Refused } {
   return { kind: 'answer', answer: { error } };
 }
