@@ -4,6 +4,7 @@ import type { broker } from '@naru/rpc';
 import { type Runtime, sleep } from '@naru/runtime';
 import type { SeededRandom } from '@naru/runtime/simulated';
 import { type Copies, copiesGroup, copiesTopic, targetsOf } from '../checkers/copies.ts';
+import { outdatedLeaders } from './outdated-leaders.ts';
 import type { TransactionParameters } from './parameters.ts';
 import { NoAnswer, TransactionCalls } from './transaction-calls.ts';
 import type { World } from './world.ts';
@@ -66,7 +67,8 @@ export class Copier {
     this.#runtime = world.node(host).runtime;
     this.#random = world.sim.random.fork(name);
     const protocol = parameters.protocols[id] ?? 'ours';
-    this.#calls = new TransactionCalls(world, this.#runtime, { transactionalId: transactionalIdOf(id), protocol });
+    const leaders = outdatedLeaders(world, this.#runtime.clock, this.#random);
+    this.#calls = new TransactionCalls(leaders, this.#runtime, { transactionalId: transactionalIdOf(id), protocol });
   }
 
   /** Returns when another process has taken over the transactional id. */

@@ -31,7 +31,7 @@ export interface GroupOffset {
 }
 
 /** Locates the brokers to which requests are sent. */
-interface Leaders {
+export interface Leaders {
   readonly brokerIds: readonly number[];
   readonly control: { stateOf(topic: string, partition: number): { readonly leader: number } | undefined };
 }
