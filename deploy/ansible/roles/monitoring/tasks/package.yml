@@ -2,7 +2,7 @@
 # Installs and starts the program `monitoring_name` from its Debian package, which has the name of the unit.
 
 - name: List the programs that earlier runs have installed
-  ansible.builtin.import_tasks: installed.yml
+  ansible.builtin.include_tasks: installed.yml
 
 - name: Check that the package does not replace a release archive
   ansible.builtin.assert:

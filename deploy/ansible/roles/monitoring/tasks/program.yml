@@ -10,7 +10,7 @@
   when: not monitoring_unpacked.stat.exists
   block:
     - name: Download the release of {{ monitoring_name }}
-      ansible.builtin.import_tasks: download.yml
+      ansible.builtin.include_tasks: download.yml
 
     # The final rename prevents an interrupted run from leaving an incomplete release.
     - name: Unpack {{ monitoring_name }}
