@@ -8,6 +8,9 @@
     fail_msg: alert_webhook_url must be a URL that starts with https:// or http://.
     quiet: true
 
+- name: Prepare for temporary files
+  ansible.builtin.import_tasks: remote-tmp.yml
+
 - name: Read the configuration of an existing Prometheus
   ansible.builtin.command: cat {{ monitoring_dir }}/prometheus.yml
   register: monitoring_config

@@ -7,6 +7,9 @@
     name: common
     tasks_from: needrestart
 
+- name: Prepare for temporary files
+  ansible.builtin.import_tasks: remote-tmp.yml
+
 - name: Look for a running node_exporter
   ansible.builtin.command: ss --no-header --listening --tcp --numeric sport = :9100
   register: monitoring_exporter
