@@ -26,6 +26,8 @@ const smoke = [
   'tests/streams/golden.test.ts',
   'tests/connect/formats/golden.test.ts',
   'tests/compatibility/formats/formats.test.ts',
+  'tests/deploy/ansible/includes.test.ts',
+  'tests/deploy/edits/cases.test.ts',
   'tests/processes/leader-failover.test.ts',
 ];
 
