@@ -1,0 +1,50 @@
+import { types } from 'node:util';
+
+interface Subscribable {
+  subscribe(observer: { error(error: unknown): void; complete(): void }): { unsubscribe(): void };
+}
+
+/**
+ * A function has returned a generator, whose body never runs. Every record would fail in the same way, so this error is
+ * neither retried nor blamed on a record.
+ */
+export class ReturnedGeneratorError extends TypeError {}
+
+/**
+ * Starts the work that a function of the application has returned, and resolves when it has ended. Returns undefined if
+ * there is none. `result` must have been awaited, and `subject` names the function, as in 'the handler'.
+ */
+export function returnedWork(result: unknown, subject: string, signal?: AbortSignal): Promise<void> | undefined {
+  if (typeof result !== 'object' || result === null) return undefined;
+  if (types.isGeneratorObject(result)) {
+    const fix = "make it an async function, without '*' and 'yield'";
+    throw new ReturnedGeneratorError(`${subject} returned a generator, so its work has not been done: ${fix}`);
+  }
+  const method = observableMethod();
+  // Other objects have `subscribe` too. The test with `in` spares proxies that throw for unknown properties.
+  const name = [method, '@@observable'].find((candidate) => candidate in result);
+  return name === undefined ? undefined : completion(Reflect.get(result, name).call(result), signal);
+}
+
+/** The name under which libraries such as RxJS ask an object for its Observable. A polyfill may define the symbol. */
+export function observableMethod(): symbol | string {
+  return (Symbol as { observable?: symbol }).observable ?? '@@observable';
+}
+
+async function completion(observable: Subscribable, signal: AbortSignal | undefined): Promise<void> {
+  signal?.throwIfAborted();
+  let onAbort = (): void => {};
+  try {
+    await new Promise<void>((resolve, reject) => {
+      const subscription = observable.subscribe({ error: reject, complete: resolve });
+      onAbort = () => {
+        reject(signal?.reason);
+        subscription.unsubscribe();
+      };
+      if (signal?.aborted) onAbort();
+      else signal?.addEventListener('abort', onAbort, { once: true });
+    });
+  } finally {
+    signal?.removeEventListener('abort', onAbort);
+  }
+}
