@@ -14,7 +14,7 @@ strict: true
 
 # The remaining values are Jinja expressions. The name of the variable with the tags depends on the plugin's version.
 compose:
-  naru_version: "'0.9.1'"
+  naru_version: "'0.10.0'"
   cluster_name: (ec2_tags | default(ec2_ec2_tags))['naru:cluster']
   node_id: (ec2_tags | default(ec2_ec2_tags))['naru:node-id'] | int
   coordinators_expected: (ec2_tags | default(ec2_ec2_tags))['naru:coordinators'] | int

@@ -1,5 +1,5 @@
 ---
-# Upgrades or downgrades a running cluster, one node at a time: -e naru_version=0.9.1
+# Upgrades or downgrades a running cluster, one node at a time: -e naru_version=0.10.0
 
 - name: Run the checks
   ansible.builtin.import_playbook: checks.yml

@@ -23,7 +23,7 @@ export function stateOf(version: string): 'unknown' | 'begun' | 'released' {
 
 /** Adds an empty note, and lists it above the note of the previous version. */
 export function beginning(version: string): Edits {
-  const sections = ['Repaired losses', 'Other repairs', 'Upgrading', 'Downgrading', 'Differences'];
+  const sections = ['Repaired losses', 'Other repairs', 'Upgrading', 'Downgrading'];
   const note = `# Naru ${version}\n\n${unreleasedSentence}${sections.map((title) => `## ${title}\n`).join('\n')}`;
   const link = (folder: string): string => `[${version}](${folder}/${version}.md)`;
   return new Map([

@@ -3,7 +3,7 @@
 name: naru-cluster
 
 x-node: &node
-  image: ${NARU_IMAGE:-naru:0.9.1}
+  image: ${NARU_IMAGE:-naru:0.10.0}
   read_only: true
   restart: unless-stopped
   stop_grace_period: 30s

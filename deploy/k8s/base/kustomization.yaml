@@ -33,4 +33,4 @@ labels:
 
 images:
   - name: naru
-    newTag: 0.9.1
+    newTag: 0.10.0

@@ -11,4 +11,4 @@ labels:
 
 images:
   - name: naru
-    newTag: 0.9.1
+    newTag: 0.10.0

@@ -29,7 +29,7 @@
 - name: Check that the inventory names a release
   ansible.builtin.assert:
     that: naru_version is defined
-    fail_msg: Set naru_version, the release to run, in the inventory; for example naru_version=0.9.1 under [all:vars].
+    fail_msg: Set naru_version, the release to run, in the inventory; for example naru_version=0.10.0 under [all:vars].
     quiet: true
 
 - name: Check that the inventory names the cluster
