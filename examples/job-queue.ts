@@ -8,10 +8,7 @@ const { bootstrapServers, topic, group = 'job-queue', out } = settings;
 const deadLetter = `${topic}-dead`;
 
 await using client = new Client({ bootstrapServers });
-await client
-  .admin()
-  .createTopics([{ name: deadLetter, partitions: 1 }], { ifNotExists: true })
-  .orThrow();
+await client.admin().createTopics([{ name: deadLetter, partitions: 1 }], { ifNotExists: true });
 
 const retry = { attempts: 3, backoffMs: 200 };
 const options = { groupId: group, topics: [topic], value: serdes.string(), concurrency: 8, retry, deadLetter };

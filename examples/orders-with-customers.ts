@@ -11,7 +11,7 @@ import { settings } from './settings.ts';
 const { bootstrapServers, member } = settings;
 await using client = new Client({ bootstrapServers });
 const topics = ['customers', 'orders', 'named-orders'].map((name) => ({ name, partitions: 3 }));
-await client.admin().createTopics(topics, { ifNotExists: true }).orThrow();
+await client.admin().createTopics(topics, { ifNotExists: true });
 
 const text = serdes.string();
 const builder = new StreamsBuilder();

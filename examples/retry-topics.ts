@@ -21,7 +21,7 @@ function handle({ topic, value, timestamp }: ConsumerRecord): void {
 await using client = new Client({ bootstrapServers: settings.bootstrapServers });
 const topics = stages.map(({ topic }) => topic);
 const created = [...topics, deadLetters].map((name) => ({ name, partitions: 1 }));
-await client.admin().createTopics(created, { ifNotExists: true }).orThrow();
+await client.admin().createTopics(created, { ifNotExists: true });
 
 const producer = client.producer();
 const consumer = client.consumer({ groupId: settings.group ?? 'retry-topics', autoOffsetReset: 'earliest' });

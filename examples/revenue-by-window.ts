@@ -12,10 +12,7 @@ import { settings } from './settings.ts';
 
 const { bootstrapServers, member, port } = settings;
 await using client = new Client({ bootstrapServers });
-await client
-  .admin()
-  .createTopics([{ name: 'orders', partitions: 3 }], { ifNotExists: true })
-  .orThrow();
+await client.admin().createTopics([{ name: 'orders', partitions: 3 }], { ifNotExists: true });
 
 const text = serdes.string();
 const builder = new StreamsBuilder();

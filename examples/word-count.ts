@@ -9,7 +9,7 @@ import { settings } from './settings.ts';
 const { bootstrapServers, member } = settings;
 await using client = new Client({ bootstrapServers });
 const topics = ['lines', 'word-counts'].map((name) => ({ name, partitions: 3 }));
-await client.admin().createTopics(topics, { ifNotExists: true }).orThrow();
+await client.admin().createTopics(topics, { ifNotExists: true });
 
 const text = { key: serdes.string(), value: serdes.string() };
 const builder = new StreamsBuilder();

@@ -16,8 +16,8 @@ export async function awaitBalance(client: Client): Promise<number> {
     if ((await admin.describeCluster({ timeoutMs: 120_000 })).brokers.length < 3) return false;
     const names = (await admin.listTopics({ includeInternal: true })).map(({ name }) => name);
     if (names.length === 0) return true;
-    await admin.electLeaders('preferred');
-    return (await admin.describeTopics(names)).every(
+    await admin.electLeaders('preferred').settled();
+    return (await admin.describeTopics(names).settled()).every(
       (topic) =>
         !('error' in topic) &&
         topic.partitions.every(({ leader, replicas, isr }) => leader === replicas[0] && isr.length === replicas.length),
@@ -28,13 +28,13 @@ export async function awaitBalance(client: Client): Promise<number> {
 }
 
 export async function groupCoordinatorOf(client: Client, id: string): Promise<number | undefined> {
-  return (await client.admin().describeGroups([id]))[0]?.coordinator.id;
+  return (await client.admin().describeGroups([id]).settled())[0]?.coordinator.id;
 }
 
 export async function transactionCoordinatorOf(client: Client, id: string): Promise<number | undefined> {
   await using producer = client.producer({ transactionalId: id });
   await producer.initTransactions();
-  return (await client.admin().describeTransactions([id]))[0]?.coordinator;
+  return (await client.admin().describeTransactions([id]).settled())[0]?.coordinator;
 }
 
 /** Finds a new group id or transactional id that `host` coordinates. */

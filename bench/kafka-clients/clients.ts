@@ -96,7 +96,10 @@ async function start(): Promise<number> {
   await delay(15_000);
   for (const driver of drivers) driver.join();
   await until('each group has two members', async () => {
-    const groups = await client.admin().describeGroups(drivers.map(({ options }) => options.name));
+    const groups = await client
+      .admin()
+      .describeGroups(drivers.map(({ options }) => options.name))
+      .settled();
     return groups.every(({ state, members }) => state === 'Stable' && members.length === 2);
   });
   await untilServed();

@@ -250,7 +250,7 @@ export class Driver implements AsyncDisposable {
       await this.#system.startBroker(id);
       await untilAll('all replicas are in sync', ({ isr }) => isr.length === 3);
     });
-    await this.#client.admin().electLeaders('preferred');
+    await this.#client.admin().electLeaders('preferred').settled();
     await untilAll('the preferred replicas lead', ({ leader, replicas }) => leader === replicas[0]);
     return seconds;
   }

@@ -138,7 +138,7 @@ async function measureFailures(system: System, result: Result): Promise<void> {
   await untilAll('the broker has left every ISR', ({ isr }) => !isr.includes(brokerId));
   result.restartSeconds = await secondsOf(restart);
   // The broker gets its partitions back, so that it has to hand them over when it stops.
-  await client.admin().electLeaders('preferred');
+  await client.admin().electLeaders('preferred').settled();
   await untilAll('the preferred replicas lead', ({ leader, replicas }) => leader === replicas[0]);
   await untilQuiet(system);
   result.stopSeconds = await secondsOf(() => end('SIGTERM'));

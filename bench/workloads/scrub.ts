@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client, orThrow } from '@naru/client';
+import { Client } from '@naru/client';
 import { type LocalCluster, startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { createTopic } from '../../tests/harness/topics.ts';
 import { type Figure, quantile } from '../report.ts';
@@ -34,7 +34,7 @@ export async function benchScrub(): Promise<Figure[]> {
     const rate = await produce(topic, recordsPerRun);
     if (isScrubbing && (await scrubbedBytes(cluster)) === before) throw new Error('nothing was scrubbed during a run');
     // Keeps the data of all runs within the page cache.
-    orThrow(await client.admin().deleteTopics([topic]));
+    await client.admin().deleteTopics([topic]).orThrow();
     return rate;
   };
   // This is the data that the scrubbers read. Writing it also warms up the processes.
@@ -65,7 +65,7 @@ export async function benchScrub(): Promise<Figure[]> {
 
 async function setScrubbing(client: Client, isEnabled: boolean): Promise<void> {
   const change = { resource: { type: 'broker', name: '' }, set: { 'log.scrub.enable': String(isEnabled) } } as const;
-  orThrow(await client.admin().incrementalAlterConfigs([change]));
+  await client.admin().incrementalAlterConfigs([change]).orThrow();
   await sleep(switchMs);
 }
 

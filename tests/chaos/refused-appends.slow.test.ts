@@ -63,7 +63,7 @@ async function startHost(stack: AsyncDisposableStack, disk: DiskImage) {
 /** Writes 40 records per second until another program has taken the disk, and then stops the producer. */
 async function fillUnderLoad(workload: Workload, disk: DiskImage, broker: NodeProcess): Promise<void> {
   const leaderEpoch = async (): Promise<number | undefined> => {
-    const [topic] = await workload.admin.describeTopics(['large']);
+    const [topic] = await workload.admin.describeTopics(['large']).settled();
     return topic && 'partitions' in topic ? topic.partitions[0]?.leaderEpoch : undefined;
   };
   const epochBefore = await leaderEpoch();

@@ -109,8 +109,8 @@ async function expectRecords(count: number): Promise<void> {
 
 async function expectOnFirstBroker(count: number): Promise<void> {
   await vi.waitFor(async () => {
-    await client.admin().electLeaders('preferred');
-    expect(await client.admin().describeTopics(['t'])).toMatchObject([{ partitions: [{ leader: 1 }] }]);
+    await client.admin().electLeaders('preferred').settled();
+    expect(await client.admin().describeTopics(['t']).settled()).toMatchObject([{ partitions: [{ leader: 1 }] }]);
   }, patiently);
   await expectRecords(count);
 }

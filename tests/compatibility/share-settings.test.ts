@@ -11,8 +11,11 @@ async function setLimit(bootstrapServers: string, protocol: 'naru' | 'kafka', li
   const warnings: string[] = [];
   const logger = { ...silentLogger, warn: (_: object, message: string) => void warnings.push(message) };
   await using client = new Client({ bootstrapServers, protocol, logger });
-  const [outcome] = await client.admin().incrementalAlterConfigs([{ resource, set: { [name]: limit } }]);
-  const [described] = await client.admin().describeConfigs([resource]);
+  const [outcome] = await client
+    .admin()
+    .incrementalAlterConfigs([{ resource, set: { [name]: limit } }])
+    .settled();
+  const [described] = await client.admin().describeConfigs([resource]).settled();
   return [outcome?.error?.message, described?.entries.find((entry) => entry.name === name)?.value, ...warnings];
 }
 

@@ -76,7 +76,7 @@ class Checks {
     this.list.record('adds partitions', results[4]);
     if (results[0] !== undefined && 'unsupported' in results[0]) return;
     await using admin = this.#sdk.admin();
-    const [described] = await admin.describeTopics([topic]);
+    const [described] = await admin.describeTopics([topic]).settled();
     this.list.verdict(
       'our SDK sees its five partitions',
       described !== undefined && 'partitions' in described && described.partitions.length === 5,

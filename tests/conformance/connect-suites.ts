@@ -63,7 +63,7 @@ async function files(world: World, list: CheckList, version: string): Promise<st
     await appendFile(from, `${linesOf(700, 1_000).join('\n')}\n`);
     verdict('a worker that was killed continues at its last position', await arrived(1_000), 1_000);
     await using admin = world.sdk.admin();
-    const made = await admin.describeTopics(ConnectWorker.topics.map((kind) => `connect-${version}.${kind}`));
+    const made = await admin.describeTopics(ConnectWorker.topics.map((kind) => `connect-${version}.${kind}`)).settled();
     const replicas = made.map((each) => ('error' in each ? each.error.message : each.partitions[0]?.replicas.length));
     list.verdict('creates its internal topics with three replicas', replicas.join() === '3,3,3', replicas.join());
     return '';

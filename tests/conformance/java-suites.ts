@@ -169,7 +169,7 @@ async function compatibilityTest(suite: JavaSuite): Promise<void> {
   await suite.createTopic(1);
   // The test creates a topic with this name and does not delete it.
   await using admin = suite.world.sdk.admin();
-  await admin.deleteTopics(['newtopic']);
+  await admin.deleteTopics(['newtopic']).settled();
   const test = suite.run(
     `${tools}.ClientCompatibilityTest`,
     '--topic',
@@ -235,7 +235,7 @@ async function wordCount(suite: JavaSuite): Promise<void> {
     .join();
   suite.verdict('creates its internal topics', kinds === 'changelog,changelog,repartition', made.join(', '));
   const changelog = { type: 'topic' as const, name: `${application}-ever-changelog` };
-  const [described] = await admin.describeConfigs([changelog]);
+  const [described] = await admin.describeConfigs([changelog]).settled();
   const retention = described?.entries.find(({ name }) => name === 'retention.ms')?.value;
   suite.verdict(
     'sets unlimited retention for an unlimited window',

@@ -80,7 +80,7 @@ async function examine(classPath: string, python: string, list: CheckList): Prom
       }),
     );
   const reassign = (replicas: number[]) =>
-    admin.alterPartitionReassignments(topics.map((topic) => ({ topic, partition: 0, replicas })));
+    admin.alterPartitionReassignments(topics.map((topic) => ({ topic, partition: 0, replicas }))).settled();
   await check('reads from the follower in its rack', fromFollower);
   await reassign([1]);
   await delay(1_000);

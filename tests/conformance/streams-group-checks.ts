@@ -28,19 +28,19 @@ export async function continueInStreamsGroup(counted: CountedWords): Promise<voi
   const { world, application, verdict } = counted;
   await using admin = world.sdk.admin();
   // Members of a classic group do not leave when Kafka Streams closes.
-  await admin.removeMembersFromConsumerGroup(application);
+  await admin.removeMembersFromConsumerGroup(application).settled();
   const set = { 'streams.num.standby.replicas': '1', 'streams.initial.rebalance.delay.ms': '500' };
   await admin.incrementalAlterConfigs([{ resource: { type: 'group', name: application }, set }]).orThrow();
   await admin.deleteTopics([`${application}-ever-changelog`]).orThrow();
   await using first = await Instance.start(counted, 'first:1');
   await checkCount(counted, 'continues with the offsets and state of the classic group', 3, first);
-  const [changelog] = await admin.describeConfigs([{ type: 'topic', name: `${application}-ever-changelog` }]);
+  const [changelog] = await admin.describeConfigs([{ type: 'topic', name: `${application}-ever-changelog` }]).settled();
   const policy = changelog?.entries.find(({ name }) => name === 'cleanup.policy')?.value;
   verdict('streams group: the coordinator creates a missing changelog', policy === 'compact,delete', `${policy}`);
   await using second = await Instance.start(counted, 'second:2');
   let group: StreamsGroupDescription | undefined;
   const isShared = await until(async () => {
-    [group] = await admin.describeStreamsGroups([application]);
+    [group] = await admin.describeStreamsGroups([application]).settled();
     const tasks = group?.state === 'Stable' ? group.members.map(({ assignment }) => assignment) : [];
     return (
       tasks.map(({ active }) => active.length).join() === '1,1,1,1' && tasks.flatMap((one) => one.standby).length === 2

@@ -8,7 +8,7 @@ export async function readTopic(
   from?: bigint,
 ): Promise<ConsumerRecord[]> {
   await using admin = client.admin();
-  const [described] = await admin.describeTopics([topic]);
+  const [described] = await admin.describeTopics([topic]).settled();
   if (described === undefined || !('partitions' in described) || described.partitions.length <= partition) return [];
   await using consumer = client.consumer({ autoOffsetReset: 'earliest', isolationLevel: 'read_committed' });
   consumer.assign([{ topic, partition }]);

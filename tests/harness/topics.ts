@@ -1,13 +1,13 @@
-import { type Client, type NewTopic, orThrow, type PartitionDescription } from '@naru/client';
+import type { Client, NewTopic, PartitionDescription } from '@naru/client';
 
 /** Describes the partitions of a topic. Throws if the topic does not exist. */
 export async function partitionsOf(client: Client, topic: string): Promise<readonly PartitionDescription[]> {
-  const [described] = await client.admin().describeTopics([topic]);
+  const [described] = await client.admin().describeTopics([topic]).settled();
   if (described === undefined || 'error' in described)
     throw described?.error ?? new Error(`topic ${topic} does not exist`);
   return described.partitions;
 }
 
 export async function createTopic(client: Client, topic: NewTopic): Promise<void> {
-  orThrow(await client.admin().createTopics([topic]));
+  await client.admin().createTopics([topic]).orThrow();
 }

@@ -74,6 +74,8 @@ test('every job completes after an outage with a rolling restart', { timeout: ou
   capacity = Number.POSITIVE_INFINITY;
 
   const admin = client.admin();
-  await expect.poll(() => admin.listShareGroupOffsets('mailers'), patience).toMatchObject(Array(3).fill({ lag: 0n }));
+  await expect
+    .poll(() => admin.listShareGroupOffsets('mailers').settled(), patience)
+    .toMatchObject(Array(3).fill({ lag: 0n }));
   expect([...sent].sort()).toEqual(jobs.toSorted());
 });

@@ -144,7 +144,7 @@ test('a client that writes and reads receives the typed error when its permissio
   })();
   const ended = Promise.allSettled([reading, writing]);
   await expect.poll(() => written, { timeout: 30_000 }).toBeGreaterThan(10);
-  for (const { error } of await admin.deleteAcls([{ pattern }])) expect(error).toBeUndefined();
+  for (const { error } of await admin.deleteAcls([{ pattern }]).settled()) expect(error).toBeUndefined();
   for (const end of await ended) {
     expect(end).toMatchObject({ status: 'rejected', reason: expect.any(TopicAuthorizationError) });
   }

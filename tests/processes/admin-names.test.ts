@@ -46,7 +46,7 @@ test('topics and their offsets', async () => {
     { partition: 1, offset: 2n },
   ]);
   expect(await admin.fetchTopicOffsetsByTimestamp('t', 9_999)).toMatchObject([{ offset: 5n }, { offset: 5n }]);
-  const [again] = await admin.createTopics([{ name: 't' }]);
+  const [again] = await admin.createTopics([{ name: 't' }]).settled();
   expect(again?.error).toBeInstanceOf(TopicExistsError);
 });
 
@@ -63,12 +63,12 @@ test('offsets of a group', async () => {
   await admin.resetOffsets({ groupId: 'g', topic: 't' });
   expect(await admin.listConsumerGroupOffsets('g')).toMatchObject([{ offset: 5n }, { offset: 5n }]);
   await admin.alterConsumerGroupOffsets('g', [{ topic: 't', partition: 1, offset: 1n }]);
-  expect(await admin.deleteConsumerGroupOffsets('g', [{ topic: 't', partition: 0 }])).toMatchObject([
+  expect(await admin.deleteConsumerGroupOffsets('g', [{ topic: 't', partition: 0 }]).settled()).toMatchObject([
     { error: undefined },
   ]);
   expect(await admin.listConsumerGroupOffsets('g')).toMatchObject([{ partition: 1, offset: 1n }]);
   expect((await admin.listConsumerGroups()).map(({ groupId }) => groupId)).toContain('g');
-  expect(await admin.deleteConsumerGroups(['g'])).toEqual([{ groupId: 'g', error: undefined }]);
+  expect(await admin.deleteConsumerGroups(['g']).settled()).toEqual([{ groupId: 'g', error: undefined }]);
 });
 
 test('a static member that will not return can be removed, which frees its partitions immediately', async () => {
@@ -78,13 +78,13 @@ test('a static member that will not return can be removed, which frees its parti
   first.subscribe(['t']);
   await first.poll(10_000);
   await first.close(); // a static member stays in the group
-  const [before] = await admin.describeConsumerGroups(['static']);
+  const [before] = await admin.describeConsumerGroups(['static']).settled();
   expect(before?.members.map(({ groupInstanceId }) => groupInstanceId)).toEqual(['one']);
-  const removed = await admin.removeMembersFromConsumerGroup('static', [{ groupInstanceId: 'one' }]);
+  const removed = await admin.removeMembersFromConsumerGroup('static', [{ groupInstanceId: 'one' }]).settled();
   expect(removed).toMatchObject([{ groupInstanceId: 'one', error: undefined }]);
-  const [after] = await admin.describeConsumerGroups(['static']);
+  const [after] = await admin.describeConsumerGroups(['static']).settled();
   expect(after?.state).toBe('Empty');
-  const [unknown] = await admin.removeMembersFromConsumerGroup('static', [{ groupInstanceId: 'two' }]);
+  const [unknown] = await admin.removeMembersFromConsumerGroup('static', [{ groupInstanceId: 'two' }]).settled();
   expect(unknown?.error?.name).toBe('UnknownMemberIdError');
-  expect(await admin.removeMembersFromConsumerGroup('static')).toEqual([]);
+  expect(await admin.removeMembersFromConsumerGroup('static').settled()).toEqual([]);
 });

@@ -59,7 +59,7 @@ test('the first user adds other users, who reauthenticate and lose access when t
   await using log = clientWith(admin);
   const users = log.admin();
   const { username: user, password } = plain;
-  expect(await users.alterUserScramCredentials([{ user, mechanism: 'SCRAM-SHA-512', password }])).toEqual([
+  expect(await users.alterUserScramCredentials([{ user, mechanism: 'SCRAM-SHA-512', password }]).settled()).toEqual([
     { user, error: undefined },
   ]);
   expect(await users.describeUserScramCredentials([user])).toMatchObject([

@@ -121,7 +121,10 @@ afterAll(async () => {
 async function expectWrites(client: Client, topic: string): Promise<void> {
   const admin = client.admin();
   const created = async (): Promise<readonly string[]> => {
-    await admin.createTopics([{ name: topic, partitions: 1, replicationFactor: 1 }]).catch(() => {});
+    await admin
+      .createTopics([{ name: topic, partitions: 1, replicationFactor: 1 }])
+      .settled()
+      .catch(() => {});
     return (await admin.listTopics()).map(({ name }) => name);
   };
   await expect.poll(created, soon).toContain(topic);

@@ -48,12 +48,12 @@ test.skipIf(!isInHistory(release))(
     await expect(dead()).rejects.toThrow(UnsupportedVersionError);
     await run(coordinator, 'earlier');
     await kill('downgraded');
-    expect(await admin.listShareGroupOffsets('q')).toMatchObject([{ lag: 0n, counts: { dead: 5 } }]);
+    expect(await admin.listShareGroupOffsets('q').settled()).toMatchObject([{ lag: 0n, counts: { dead: 5 } }]);
 
     await run(coordinator, 'current');
     await run(leader, 'current');
     isDown = false;
-    expect(await admin.retryDeadJobs('q')).toMatchObject([{ retried: 2 }]);
+    expect(await admin.retryDeadJobs('q').settled()).toMatchObject([{ retried: 2 }]);
     await expect.poll(() => outcomes.slice(5), patience).toEqual(['new leader accepted', 'upgraded accepted']);
   },
 );

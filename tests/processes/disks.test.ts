@@ -66,10 +66,12 @@ test('no write fails or is lost while a replica moves and a directory is lost an
   await local.supervisor.restart('broker-1');
   await vi.waitFor(async () => {
     expect((await partitionsOf(client, topic)).map(({ isr }) => isr.length)).toEqual([3, 3, 3, 3]);
-    await admin.electLeaders(
-      'preferred',
-      assignments.map((_, partition) => ({ topic, partition })),
-    );
+    await admin
+      .electLeaders(
+        'preferred',
+        assignments.map((_, partition) => ({ topic, partition })),
+      )
+      .settled();
     expect((await partitionsOf(client, topic)).map(({ leader }) => leader)).toEqual([1, 1, 1, 1]);
   }, patiently);
   isWriting = false;

@@ -104,7 +104,7 @@ async function expectOnEveryLeader(expected: number[]): Promise<void> {
   for (const id of [2, 3, 1]) {
     await vi.waitFor(async () => {
       await admin.alterPartitionReassignments([{ ...partition, replicas: [...new Set([id, ...all])] }]).orThrow();
-      await admin.electLeaders('preferred');
+      await admin.electLeaders('preferred').settled();
       expect(await admin.describeTopics(['t'])).toMatchObject([{ partitions: [{ leader: id }] }]);
     }, patiently);
     await expectRecords(expected);

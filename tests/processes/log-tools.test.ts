@@ -109,14 +109,16 @@ test('kafka-delete-records.sh deletes on all replicas and prints the new log sta
 
 test("the SDK's deleteRecords has a result for each partition; describeLogDirs includes all brokers", async () => {
   await using admin = cluster.client.admin();
-  const outcomes = await admin.deleteRecords(
-    [
-      { topic: 't', partition: 0, beforeOffset: -1 },
-      { topic: 't', partition: 1, beforeOffset: 1n },
-      { topic: 'nowhere', partition: 0, beforeOffset: 0 },
-    ],
-    { timeoutMs: 5_000 },
-  );
+  const outcomes = await admin
+    .deleteRecords(
+      [
+        { topic: 't', partition: 0, beforeOffset: -1 },
+        { topic: 't', partition: 1, beforeOffset: 1n },
+        { topic: 'nowhere', partition: 0, beforeOffset: 0 },
+      ],
+      { timeoutMs: 5_000 },
+    )
+    .settled();
   expect(outcomes[0]).toMatchObject({ topic: 't', partition: 0, error: undefined, lowWatermark: 3n });
   expect(outcomes[1]?.error).toBeInstanceOf(OffsetOutOfRangeError);
   expect(outcomes[2]?.error).toBeInstanceOf(UnknownTopicOrPartitionError);

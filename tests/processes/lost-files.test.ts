@@ -48,7 +48,7 @@ async function committedAtThirdBroker(topic: string): Promise<Set<string>> {
   await assign(topic, [3, 1, 2]);
   await vi.waitFor(async () => {
     const admin = cluster.client.admin();
-    await admin.electLeaders('preferred', [{ topic, partition: 0 }]);
+    await admin.electLeaders('preferred', [{ topic, partition: 0 }]).settled();
     const [described] = await admin.describeTopics([topic]).orThrow();
     expect(described).toMatchObject({ partitions: [{ leader: 3 }] });
   }, patiently);

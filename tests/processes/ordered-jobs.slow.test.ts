@@ -45,7 +45,7 @@ test('100,000 jobs on 1,000 keys keep their order while workers and leaders are 
     await delay(2_000);
     await cluster.supervisor.restart(name);
   }
-  const lags = async () => (await admin.listShareGroupOffsets('q')).map(({ lag }) => lag);
+  const lags = async () => (await admin.listShareGroupOffsets('q').settled()).map(({ lag }) => lag);
   await expect.poll(lags, patience).toEqual([0n, 0n, 0n]);
 
   const [started, completed] = [new Map<string, number>(), new Map<string, number>()];

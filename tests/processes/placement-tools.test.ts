@@ -119,7 +119,7 @@ test('kafka-leader-election.sh elects preferred leaders, with the output of Kafk
   const one = ['--election-type', 'PREFERRED', '--topic', 't', '--partition', '0'];
   expect((await elect(...one)).stdout).toBe('Valid replica already elected for partitions t-0\n');
   const admin = cluster.client.admin();
-  const [topic] = await admin.describeTopics(['t']);
+  const [topic] = await admin.describeTopics(['t']).settled();
   if (topic === undefined || 'error' in topic) throw new Error('t cannot be described');
   expect(topic.partitions.map(({ leader }) => leader)).toEqual([3, 1]);
   await admin.alterPartitionReassignments([{ topic: 't', partition: 0, replicas: [1, 3] }]);

@@ -1,6 +1,5 @@
 import { closeSync, existsSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { orThrow } from '@naru/client';
 import { batchesOf, batchLayout, computeBatchCrc, writeInt32 } from '@naru/record';
 import { beforeAll, expect, test } from 'vitest';
 import { launcher, Program } from '../harness/processes.ts';
@@ -48,7 +47,7 @@ beforeAll(async () => {
   const topics = ['intact', 'flipped', 'deleted', 'different'].map((name) => ({ name, configs: {} }));
   const configs = { 'cleanup.policy': 'compact', 'segment.ms': '100', 'min.cleanable.dirty.ratio': '0' };
   const all = [...topics, { name: 'table', configs }].map((each) => ({ ...each, partitions: 1, replicationFactor: 3 }));
-  orThrow(await cluster.client.admin().createTopics(all));
+  await cluster.client.admin().createTopics(all).orThrow();
   await Promise.all(all.map(({ name }) => write(name, 10)));
 }, 90_000);
 
@@ -59,8 +58,8 @@ test('intact replicas match, also when only one of them is compacted and after r
     resource: { type: 'broker', name } as const,
     set: { 'log.cleaner.backoff.ms': 3_600_000 },
   }));
-  orThrow(await admin.incrementalAlterConfigs(resting));
-  orThrow(await admin.deleteRecords([{ topic: 'intact', partition: 0, beforeOffset: 3 }]));
+  await admin.incrementalAlterConfigs(resting).orThrow();
+  await admin.deleteRecords([{ topic: 'intact', partition: 0, beforeOffset: 3 }]).orThrow();
   const sizeOn = async (id: number): Promise<number | undefined> =>
     (await admin.describeLogDirs([id])).get(id)?.[0]?.replicas.find(({ topic }) => topic === 'table')?.sizeBytes;
   const isUneven = async (): Promise<boolean> => {
@@ -109,7 +108,7 @@ test('a flipped bit on a follower and a deleted file on a leader are reported, a
   expect(found.status).toBe(1);
 
   const scrubbing = { resource: { type: 'broker', name: '' }, set: { 'log.scrub.enable': true } } as const;
-  orThrow(await cluster.client.admin().incrementalAlterConfigs([scrubbing]));
+  await cluster.client.admin().incrementalAlterConfigs([scrubbing]).orThrow();
   await expect.poll(contents, patience).toEqual(intact);
   expect(await verify('flipped|deleted')).toMatchObject({ status: 0 });
 }, 180_000);

@@ -62,7 +62,8 @@ async function startQueue(client: Client): Promise<(jobs: readonly string[]) => 
     if (topic === 'later') throw new Error(`failure ${++failures}`);
     done.add(`${value}`);
   });
-  const counts = async () => (await admin.listShareGroupOffsets('q')).find(({ topic }) => topic === 'later')?.counts;
+  const counts = async () =>
+    (await admin.listShareGroupOffsets('q').settled()).find(({ topic }) => topic === 'later')?.counts;
   await expect.poll(counts, { timeout: 60_000 }).toMatchObject({ delayed: 1 });
   return async (jobs) => {
     await expect.poll(() => jobs.filter((job) => !done.has(job)), { timeout: 60_000 }).toEqual([]);

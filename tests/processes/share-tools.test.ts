@@ -17,7 +17,7 @@ const start = (group: string) =>
   admin()
     .alterShareGroupOffsets(group, [{ topic: 'jobs', partition: 0, offset: 0n }])
     .orThrow();
-const countsOf = async (group: string) => (await admin().listShareGroupOffsets(group))[0]?.counts;
+const countsOf = async (group: string) => (await admin().listShareGroupOffsets(group).settled())[0]?.counts;
 
 beforeAll(async () => {
   const { client } = cluster;

@@ -115,7 +115,7 @@ test('a broker that starts eight days behind, while another one is down, stamps 
   await cluster.start(['b1']);
   for (const topic of ['stamped', 't']) {
     await vi.waitFor(async () => {
-      await admin().electLeaders('preferred');
+      await admin().electLeaders('preferred').settled();
       expect(await partitionsOf(topic)).toMatchObject([{ leader: 1, isr: { length: 2 } }]);
     }, patiently);
     await write(topic);

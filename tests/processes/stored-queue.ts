@@ -26,7 +26,7 @@ export const expectedQueue = {
 
 /** Describes the queue, adds a job, and runs all remaining jobs. */
 export async function resumeQueue(client: Client): Promise<{ offsets: unknown; attempts: readonly string[] }> {
-  const offsets = await client.admin().listShareGroupOffsets(queue.groupId);
+  const offsets = await client.admin().listShareGroupOffsets(queue.groupId).settled();
   await client.producer().send({ topic: 'jobs', value: 'new' });
   const attempts: string[] = [];
   const worker = client.worker({ ...queue, concurrency: 1 }, async ({ value }, { attempt }) => {

@@ -130,11 +130,13 @@ test('a client has the permissions of the user in its certificate', async () => 
     client('MUTUAL', { ssl: { ca: ours.certificate, cert, key } });
   const [made] = await as(user('alice'))
     .admin()
-    .createTopics([{ name: 'of-alice' }]);
+    .createTopics([{ name: 'of-alice' }])
+    .settled();
   expect(made).toMatchObject({ name: 'of-alice', partitions: 1 });
   const [refused] = await as(user('bob'))
     .admin()
-    .createTopics([{ name: 'of-bob' }]);
+    .createTopics([{ name: 'of-bob' }])
+    .settled();
   expect(String(refused && 'error' in refused && refused.error)).toContain('User:bob');
 });
 
@@ -160,7 +162,7 @@ describe('stores from keytool and OpenSSL work for mutual TLS', () => {
     '%s',
     async (_, settings, name) => {
       const admin = client('JAVA', { ...settings, defaultApiTimeoutMs: 20_000 }).admin();
-      const [refused] = await admin.createTopics([{ name: 'of-java' }]);
+      const [refused] = await admin.createTopics([{ name: 'of-java' }]).settled();
       expect(String(refused && 'error' in refused && refused.error)).toContain(`User:CN=${name}`);
     },
     30_000,

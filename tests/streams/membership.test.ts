@@ -109,9 +109,9 @@ describe.each(['classic', 'streams'] as const)('with the %s protocol', (groupPro
     const group = await TestGroup.start({ groupProtocol, topology: copying() });
     const threads = [group.join('a'), group.join('b')];
     await group.until(2, 2);
-    await group.done(group.admin.createPartitions([{ topic: 'in', count: 6 }]));
+    await group.done(group.admin.createPartitions([{ topic: 'in', count: 6 }]).settled());
     await group.until(3, 3);
-    await group.done(group.admin.deleteTopics(['in']));
+    await group.done(group.admin.deleteTopics(['in']).settled());
     for (const thread of threads)
       expect(String(await group.errorOf(thread))).toMatch(/^TopologyError: .*topics.* in\b/);
   });
@@ -120,7 +120,7 @@ describe.each(['classic', 'streams'] as const)('with the %s protocol', (groupPro
     const group = await TestGroup.start({ groupProtocol });
     const a = group.join('a');
     await group.until(4);
-    await group.done(group.admin.createPartitions([{ topic: 'in', count: 6 }]));
+    await group.done(group.admin.createPartitions([{ topic: 'in', count: 6 }]).settled());
     expect(String(await group.errorOf(a))).toMatch(/^TopologyError: .*app-counts-changelog/);
   });
 
@@ -182,7 +182,7 @@ describe('a classic group', () => {
     await group.cluster.createTopic('log-b', 1, 3);
     await group.wait(4_000);
     expect([a.assignment?.active.get('0_0')?.length, a.revoked]).toEqual([2, ['0_0']]);
-    await group.done(group.admin.deleteTopics(['log-a']));
+    await group.done(group.admin.deleteTopics(['log-a']).settled());
     await group.wait(4_000);
     expect(a.assignment?.active).toEqual(new Map([['0_0', [{ topic: 'log-b', partition: 0 }]]]));
   });
@@ -248,13 +248,13 @@ describe('a static member', () => {
     const again = group.join('again', named);
     await group.wait(2_000);
     expect([again.open.size, generationOf(b)]).toEqual([2, generation]);
-    await group.done(group.admin.createPartitions([{ topic: 'in', count: 6 }]));
+    await group.done(group.admin.createPartitions([{ topic: 'in', count: 6 }]).settled());
     await group.until(0, 3, 3);
   });
 
   test('finds partitions that were added while it was offline', async () => {
     const { group } = await killedLeader();
-    await group.done(group.admin.createPartitions([{ topic: 'in', count: 6 }]));
+    await group.done(group.admin.createPartitions([{ topic: 'in', count: 6 }]).settled());
     await group.wait(500);
     group.join('again', named);
     await group.until(0, 3, 3);

@@ -93,7 +93,7 @@ export class World {
   async settle(global: readonly string[] = []): Promise<void> {
     const admin = this.client.admin();
     const isSettled = async (): Promise<boolean> => {
-      const topics = (await admin.describeTopics()).filter(
+      const topics = (await admin.describeTopics().settled()).filter(
         ({ name }) => !/^__|^out$|-changelog$/.test(name) && !global.includes(name),
       );
       const partitions = topics.flatMap((one) =>

@@ -5,9 +5,9 @@ const intervalMs = 10_000;
 
 /** The part of the SDK's admin client that reads settings. */
 interface ConfigReader {
-  describeConfigs(
-    resources: readonly { readonly type: 'topic'; readonly name: string }[],
-  ): PromiseLike<readonly { readonly entries: readonly { readonly name: string; readonly value?: unknown }[] }[]>;
+  describeConfigs(resources: readonly { readonly type: 'topic'; readonly name: string }[]): {
+    settled(): Promise<readonly { readonly entries: readonly { readonly name: string; readonly value?: unknown }[] }[]>;
+  };
 }
 
 /** Notices when a topic in which a running service keeps its state gets a cleanup policy that deletes records. */
@@ -18,7 +18,7 @@ export class PolicyWatch {
 
   constructor(admin: ConfigReader, topics: readonly string[], timers: Timers, logger: Logger) {
     const check = async (): Promise<void> => {
-      const described = await admin.describeConfigs(topics.map((name) => ({ type: 'topic', name })));
+      const described = await admin.describeConfigs(topics.map((name) => ({ type: 'topic', name }))).settled();
       const policies = described.map(({ entries }) => entries.find(({ name }) => name === 'cleanup.policy')?.value);
       const topic = topics.find((_, i) => String(policies[i]).includes('delete'));
       if (topic === undefined && policies.includes(undefined)) return;

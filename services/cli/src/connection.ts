@@ -74,7 +74,7 @@ export function readPropertiesFile(file: string | undefined): Record<string, str
 /** Describes the topics, or throws the error of the first one that cannot be described. */
 export async function describeTopics(admin: Admin, names: readonly string[]): Promise<TopicDescription[]> {
   if (names.length === 0) return [];
-  return (await admin.describeTopics(names)).map((topic) => {
+  return (await admin.describeTopics(names).settled()).map((topic) => {
     if ('error' in topic) throw topic.error;
     return topic;
   });

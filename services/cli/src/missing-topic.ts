@@ -69,7 +69,7 @@ class MissingTopicError extends CommandError {
 }
 
 async function describe(admin: Admin, name: string): Promise<TopicDescription | undefined> {
-  const [topic] = await admin.describeTopics([name]);
+  const [topic] = await admin.describeTopics([name]).settled();
   if (topic === undefined || !('error' in topic)) return topic;
   if (topic.error instanceof UnknownTopicOrPartitionError) return undefined;
   throw topic.error;

@@ -59,6 +59,8 @@ export class KafkaError extends Error {
   readonly partition: number | undefined;
   /** Broker id, or the address when the id is not known. */
   readonly broker: number | string | undefined;
+  /** If items of an admin call failed: the outcomes of all its items, in the order of the request. */
+  declare readonly outcomes?: readonly { readonly error?: KafkaError | undefined }[];
 
   constructor(message: string, options: ErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
@@ -81,7 +83,9 @@ export class KafkaError extends Error {
  */
 Object.defineProperty(KafkaError.prototype, 'toJSON', {
   value(this: KafkaError): object {
-    const fields = Object.entries(this).map(([name, value]) => [name, jsonOf(value)]);
+    const plain = (name: string, value: unknown): unknown =>
+      name === 'outcomes' ? JSON.parse(JSON.stringify(value, (_, field) => jsonOf(field))) : jsonOf(value);
+    const fields = Object.entries(this).map(([name, value]) => [name, plain(name, value)]);
     return { name: this.name, message: this.message, ...Object.fromEntries(fields) };
   },
 });

@@ -16,7 +16,7 @@ export type { GroupLoss } from './admin/group-losses.ts';
 export * from './admin/group-results.ts';
 export * from './admin/hanging-transactions.ts';
 export * from './admin/log-results.ts';
-export { type MayFail, type Outcomes, orThrow } from './admin/outcomes.ts';
+export { type MayFail, type Outcomes, type OutcomesWithErrors, orThrow } from './admin/outcomes.ts';
 export * from './admin/placement-results.ts';
 export * from './admin/quota-results.ts';
 export { describeRebalanceGoal } from './admin/rebalance/plan-summary.ts';

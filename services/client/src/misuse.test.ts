@@ -247,19 +247,22 @@ describe('administration', () => {
   });
 
   test('describeTopics reports a missing topic as not existing', async () => {
-    const [topic] = await cluster.run(client.admin().describeTopics(['missing']));
+    const [topic] = await cluster.run(client.admin().describeTopics(['missing']).settled());
     expect(topic).toMatchObject({ error: { message: 'topic missing does not exist' } });
   });
 
   test.each([[-1], [1.5], ['x']])('alterGroupOffsets rejects %s as an offset', async (offset) => {
-    const altered = client.admin().alterGroupOffsets('g', [{ topic: 't', partition: 0, offset: untyped(offset) }]);
+    const altered = client
+      .admin()
+      .alterGroupOffsets('g', [{ topic: 't', partition: 0, offset: untyped(offset) }])
+      .settled();
     await expect(cluster.run(altered)).rejects.toThrow(`${offset} is not an offset`);
   });
 
   test.each([[['t']], [{ topics: [{ topic: 't' }] }]])(
     'the error of createTopics(%j) shows the correct call',
     async (topics) => {
-      const created = client.admin().createTopics(untyped(topics));
+      const created = client.admin().createTopics(untyped(topics)).settled();
       await expect(cluster.run(created)).rejects.toThrow('{ name');
     },
   );

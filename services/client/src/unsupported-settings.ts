@@ -17,7 +17,7 @@ type Input = Readonly<Record<string, unknown>>;
 
 /** KafkaJS's options, with their equivalents here. */
 const kafkaJsNames: Readonly<Record<string, string>> = {
-  allowAutoTopicCreation: "not supported: create topics with admin.createTopics and its option 'ifNotExists'",
+  allowAutoTopicCreation: 'not supported: create topics with admin.createTopics',
   authenticationTimeout: "use 'socket.connection.setup.timeout.ms'",
   autoCommit: "use 'enable.auto.commit'",
   autoCommitInterval: "use 'auto.commit.interval.ms'",

@@ -18,7 +18,7 @@ after(async () => {
 });
 
 test('orders are billed in the order in which they were placed', async () => {
-  await client.admin().createTopics([{ name: 'orders', partitions: 1 }]).orThrow();
+  await client.admin().createTopics([{ name: 'orders', partitions: 1 }]);
   const producer = client.producer();
   for (const id of ['a', 'b', 'c']) await producer.send({ topic: 'orders', value: id });
 

@@ -17,10 +17,7 @@ afterAll(async () => {
 });
 
 test('orders are billed in the order in which they were placed', async () => {
-  await client
-    .admin()
-    .createTopics([{ name: 'orders', partitions: 1 }])
-    .orThrow();
+  await client.admin().createTopics([{ name: 'orders', partitions: 1 }]);
   const producer = client.producer();
   for (const id of ['a', 'b', 'c']) await producer.send({ topic: 'orders', value: id });
 
@@ -35,10 +32,7 @@ test('orders are billed in the order in which they were placed', async () => {
 });
 
 test('an acknowledged record survives the loss of the leader', async () => {
-  await client
-    .admin()
-    .createTopics([{ name: 'payments', partitions: 1 }])
-    .orThrow();
+  await client.admin().createTopics([{ name: 'payments', partitions: 1 }]);
   const producer = client.producer();
   const { partition, offset } = await producer.send({ topic: 'payments', value: '9.99' });
   const [leader] = await producer.partitionsFor('payments');

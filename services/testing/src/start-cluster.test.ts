@@ -1,4 +1,4 @@
-import { Client, orThrow } from '@naru/client';
+import { Client } from '@naru/client';
 import { afterEach, expect, test } from 'vitest';
 import { startCluster, type TestCluster } from './start-cluster.ts';
 
@@ -14,12 +14,12 @@ async function started(): Promise<{ cluster: TestCluster; client: Client }> {
   const client = new Client({ bootstrapServers: cluster.bootstrapServers });
   open.push(client);
   const topic = { name: 't', partitions: 1, replicationFactor: 3, configs: { 'min.insync.replicas': 2 } };
-  orThrow(await client.admin().createTopics([topic]));
+  await client.admin().createTopics([topic]).orThrow();
   return { cluster, client };
 }
 
 async function leaderOf(client: Client): Promise<number> {
-  const [topic] = await client.admin().describeTopics(['t']);
+  const [topic] = await client.admin().describeTopics(['t']).settled();
   if (topic === undefined || 'error' in topic) throw new Error('the topic does not exist');
   return topic.partitions[0]?.leader ?? -1;
 }

@@ -78,8 +78,8 @@ export async function read(client: Client): Promise<StoredData> {
     else last.set(String(key), String(value));
   }
   const committed = await admin.listGroupOffsets('billing');
-  const [topic] = await admin.describeConfigs([{ type: 'topic', name: 'orders' }]);
-  const [group] = await admin.describeConfigs([session]);
+  const [topic] = await admin.describeConfigs([{ type: 'topic', name: 'orders' }]).settled();
+  const [group] = await admin.describeConfigs([session]).settled();
   return {
     orders: orders.map((record) => {
       const codec = record.headers.find(([name]) => name === 'codec')?.[1];

@@ -52,7 +52,10 @@ async function runIn(directory: string, run: FailoverRun, list: CheckList): Prom
     const acknowledged = printed('acknowledged');
     if (!(await eventually(() => acknowledged.isSubsetOf(printed('read'))))) return 'does not read all records';
     const isComplete = async (): Promise<boolean> => {
-      const [[group], offsets] = await Promise.all([admin.describeGroups([name]), admin.listGroupOffsets(name)]);
+      const [[group], offsets] = await Promise.all([
+        admin.describeGroups([name]).settled(),
+        admin.listGroupOffsets(name),
+      ]);
       const committed = offsets.reduce((sum, one) => sum + (one.topic === name ? Number(one.offset ?? 0) : 0), 0);
       return group?.state === 'Stable' && group.members.length === members && committed >= acknowledged.size;
     };

@@ -12,7 +12,7 @@ const acls: Scenario = async (stage, name) => {
     entry: { ...entry, host: '10.0.0.1', operation: 'describe', permissionType: 'deny' },
   } as const;
   const misspelled = { ...literal, entry: { ...entry, operation: 'reed' as never } };
-  const created = await admin.createAcls([literal, misspelled, prefixed]);
+  const created = await admin.createAcls([literal, misspelled, prefixed]).settled();
   assert.deepEqual(
     created.map(({ error }) => error && /'reed' is not one of/.test(error.message)),
     [undefined, true, undefined],
@@ -34,11 +34,13 @@ const users: Scenario = async (stage, name) => {
   await using admin = stage.client.admin();
   const [last, first, missing] = [`${name}-z`, `${name}-a`, `${name}-m`] as const;
   const mechanism = 'SCRAM-SHA-512';
-  const altered = await admin.alterUserScramCredentials([
-    { user: last, mechanism, password: 'one', iterations: 5_000 },
-    { user: missing, mechanism },
-    { user: first, mechanism, password: 'two' },
-  ]);
+  const altered = await admin
+    .alterUserScramCredentials([
+      { user: last, mechanism, password: 'one', iterations: 5_000 },
+      { user: missing, mechanism },
+      { user: first, mechanism, password: 'two' },
+    ])
+    .settled();
   assert.deepEqual(
     altered.map(({ user, error }) => [user, error?.code]),
     [
@@ -65,10 +67,12 @@ const quotas: Scenario = async (stage, name) => {
   await using admin = stage.client.admin();
   const entity = { user: name, clientId: null };
   const limits = { producer_byte_rate: 1_048_576, request_percentage: 12.5 };
-  const altered = await admin.alterClientQuotas([
-    { entity: { clientId: name }, set: { consumer_byte_rate: -1 } },
-    { entity, set: limits },
-  ]);
+  const altered = await admin
+    .alterClientQuotas([
+      { entity: { clientId: name }, set: { consumer_byte_rate: -1 } },
+      { entity, set: limits },
+    ])
+    .settled();
   assert.deepEqual(
     altered.map(({ error }) => error?.code),
     [errorCodes.INVALID_REQUEST, undefined],
@@ -88,16 +92,18 @@ const replicas: Scenario = async (stage, topic) => {
   await using producer = stage.client.producer();
   await producer.send({ topic, partition: 1, value: 'a' });
   const id = (await admin.describeCluster()).brokers[0]?.id as number;
-  const outcomes = await admin.alterPartitionReassignments([
-    { topic, partition: 1, replicas: [id] },
-    { topic: `${topic}-none`, partition: 0, replicas: [id] },
-    { topic, partition: 0, replicas: [id, 99] },
-  ]);
+  const outcomes = await admin
+    .alterPartitionReassignments([
+      { topic, partition: 1, replicas: [id] },
+      { topic: `${topic}-none`, partition: 0, replicas: [id] },
+      { topic, partition: 0, replicas: [id, 99] },
+    ])
+    .settled();
   assert.deepEqual(
     outcomes.map(({ error }) => error?.code),
     [undefined, errorCodes.UNKNOWN_TOPIC_OR_PARTITION, errorCodes.INVALID_REPLICA_ASSIGNMENT],
   );
-  const [cancelled] = await admin.alterPartitionReassignments([{ topic, partition: 0 }]);
+  const [cancelled] = await admin.alterPartitionReassignments([{ topic, partition: 0 }]).settled();
   assert.equal(cancelled?.error?.code, errorCodes.NO_REASSIGNMENT_IN_PROGRESS);
   assert.deepEqual(
     [await admin.listPartitionReassignments(), await admin.listPartitionReassignments(partitions)],
@@ -110,10 +116,10 @@ const replicas: Scenario = async (stage, topic) => {
 const elections: Scenario = async (stage, topic) => {
   const partitions = await createTopic(stage, topic, 1);
   await using admin = stage.client.admin();
-  const [missing, led] = await admin.electLeaders('preferred', [{ topic, partition: 7 }, ...partitions]);
+  const [missing, led] = await admin.electLeaders('preferred', [{ topic, partition: 7 }, ...partitions]).settled();
   assert.ok(missing?.error instanceof UnknownTopicOrPartitionError);
   assert.ok(led?.error instanceof ElectionNotNeededError);
-  assert.deepEqual(await admin.electLeaders('unclean'), []);
+  assert.deepEqual(await admin.electLeaders('unclean').settled(), []);
   await assert.rejects(admin.unregisterBroker(99), { name: 'ApiError' });
 };
 

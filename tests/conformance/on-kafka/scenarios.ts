@@ -13,18 +13,18 @@ const topics: Scenario = async (stage, name) => {
   await using admin = stage.client.admin();
   const names = ['z', 'a', 'm'].map((suffix) => `${name}-${suffix}`);
   const [topic = ''] = names;
-  const created = await admin.createTopics(names.map((one) => ({ name: one, partitions: 2 })));
+  const created = await admin.createTopics(names.map((one) => ({ name: one, partitions: 2 }))).settled();
   assert.deepEqual(
     created.map((one) => [one.name, one.error, one.partitions]),
     names.map((one) => [one, undefined, 2]),
   );
-  assert.ok((await admin.createTopics([{ name: topic }]))[0]?.error instanceof TopicExistsError);
-  assert.ifError((await admin.createPartitions([{ topic, count: 3 }]))[0]?.error);
-  const [described] = await admin.describeTopics([topic]);
+  assert.ok((await admin.createTopics([{ name: topic }]).settled())[0]?.error instanceof TopicExistsError);
+  assert.ifError((await admin.createPartitions([{ topic, count: 3 }]).settled())[0]?.error);
+  const [described] = await admin.describeTopics([topic]).settled();
   assert.ok(described !== undefined && 'partitions' in described);
   assert.deepEqual([described.topicId, described.partitions.length], [created[0]?.topicId, 3]);
-  for (const { error } of await admin.deleteTopics(names)) assert.ifError(error);
-  assert.ok((await admin.deleteTopics([topic]))[0]?.error instanceof UnknownTopicOrPartitionError);
+  for (const { error } of await admin.deleteTopics(names).settled()) assert.ifError(error);
+  assert.ok((await admin.deleteTopics([topic]).settled())[0]?.error instanceof UnknownTopicOrPartitionError);
   assert.ok((await admin.listTopics()).every((one) => !names.includes(one.name)));
   const [brokerId = -1] = (await admin.describeCluster()).brokers.map(({ id }) => id);
   const read = admin.readReplica({ topic, partition: 0, brokerId, offset: 0 });
@@ -49,10 +49,12 @@ const settings: Scenario = async (stage, name) => {
   ] as const;
   for (const [resource, key] of changes) {
     const source = async (): Promise<string | undefined> =>
-      (await admin.describeConfigs([resource]))[0]?.entries.find((entry) => entry.name === key)?.source;
-    assert.ifError((await admin.incrementalAlterConfigs([{ resource, set: { [key]: 987_654_321 } }]))[0]?.error);
+      (await admin.describeConfigs([resource]).settled())[0]?.entries.find((entry) => entry.name === key)?.source;
+    assert.ifError(
+      (await admin.incrementalAlterConfigs([{ resource, set: { [key]: 987_654_321 } }]).settled())[0]?.error,
+    );
     await eventually(stage, async () => assert.equal(await source(), `dynamic-${resource.type}`));
-    assert.ifError((await admin.incrementalAlterConfigs([{ resource, remove: [key] }]))[0]?.error);
+    assert.ifError((await admin.incrementalAlterConfigs([{ resource, remove: [key] }]).settled())[0]?.error);
     await eventually(stage, async () => assert.notEqual(await source(), `dynamic-${resource.type}`));
   }
 };
@@ -80,17 +82,19 @@ const offsets: Scenario = async (stage, topic) => {
   await using admin = stage.client.admin();
   await using producer = stage.client.producer();
   await producer.sendMany(numbers(10).map((value) => ({ topic, value })));
-  assert.equal((await admin.deleteRecords([{ ...place, beforeOffset: 4 }]))[0]?.lowWatermark, 4n);
+  assert.equal((await admin.deleteRecords([{ ...place, beforeOffset: 4 }]).settled())[0]?.lowWatermark, 4n);
   const specs = ['earliest', 'latest', { timestamp: 1 }, { timestamp: 9e12 }] as const;
   const found = await admin.listOffsets(specs.map((spec) => ({ ...place, spec })));
   assert.deepEqual(
     found.map(({ offset }) => offset),
     [4n, 10n, 4n, undefined],
   );
-  assert.ifError((await admin.alterGroupOffsets(topic, [{ ...place, offset: 2n, metadata: 'größe' }]))[0]?.error);
+  assert.ifError(
+    (await admin.alterGroupOffsets(topic, [{ ...place, offset: 2n, metadata: 'größe' }]).settled())[0]?.error,
+  );
   assert.partialDeepStrictEqual(await admin.listGroupOffsets(topic), [{ offset: 2n, metadata: 'größe' }]);
   assert.deepEqual(await valuesOf(stage, partitions, { groupId: topic }), numbers(6, 4));
-  assert.ifError((await admin.deleteGroupOffsets(topic, partitions))[0]?.error);
+  assert.ifError((await admin.deleteGroupOffsets(topic, partitions).settled())[0]?.error);
   assert.deepEqual(await admin.listGroupOffsets(topic), []);
 };
 
@@ -118,13 +122,13 @@ function group(options: ConsumerOptions<string, string>): Scenario {
     await readBy([first]);
     second.subscribe([topic]);
     await readBy([first, second]);
-    const [described, missing] = await admin.describeGroups([topic, `${topic}-none`]);
+    const [described, missing] = await admin.describeGroups([topic, `${topic}-none`]).settled();
     assert.deepEqual([described?.members.map(({ assignment }) => assignment.length), missing?.state], [[2, 2], 'Dead']);
     assert.partialDeepStrictEqual(await admin.listGroups(), [{ groupId: topic, type: own.groupProtocol ?? 'classic' }]);
     await first.close();
     await readBy([second]);
     await second.close();
-    assert.ifError((await admin.deleteGroups([topic]))[0]?.error);
+    assert.ifError((await admin.deleteGroups([topic]).settled())[0]?.error);
   };
 }
 
@@ -155,7 +159,9 @@ const fencing: Scenario = async (stage, topic) => {
   await using consumer = stage.client.consumer({ groupId: topic, enableAutoCommit: false });
   const open = await old.transaction();
   await open.send({ topic, value: 'old' });
-  assert.partialDeepStrictEqual(await admin.describeTransactions([topic]), [{ state: 'Ongoing', partitions }]);
+  assert.partialDeepStrictEqual(await admin.describeTransactions([topic]).settled(), [
+    { state: 'Ongoing', partitions },
+  ]);
   assert.partialDeepStrictEqual(await admin.listTransactions({ states: ['Ongoing'] }), [{ transactionalId: topic }]);
   await open.sendOffsets([{ topic, partition: 0, offset: 1n }], { groupId: topic });
   // An offset fetch waits while the offset is part of an open transaction.
@@ -194,7 +200,7 @@ export function usesTransactionVersion(level: 1 | 2): Scenario {
     await createTopic(stage, topic, 1);
     await using producer = stage.client.producer({ transactionalId: topic });
     await producer.transaction((transaction) => transaction.send({ topic, value: 'a' }));
-    const [described] = await stage.client.admin().describeTransactions([topic]);
+    const [described] = await stage.client.admin().describeTransactions([topic]).settled();
     assert.equal(described?.producerEpoch, level - 1);
   };
 }

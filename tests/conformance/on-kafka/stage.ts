@@ -20,7 +20,9 @@ export async function createTopic({ client }: Stage, topic: string, count: numbe
   await using admin = client.admin();
   // Older brokers have no default.
   const replicationFactor = (await admin.describeCluster()).brokers.length;
-  assert.ifError((await admin.createTopics([{ name: topic, partitions: count, replicationFactor }]))[0]?.error);
+  assert.ifError(
+    (await admin.createTopics([{ name: topic, partitions: count, replicationFactor }]).settled())[0]?.error,
+  );
   return Array.from({ length: count }, (_, partition) => ({ topic, partition }));
 }
 

@@ -13,7 +13,7 @@ const topicChanges: Scenario = async (stage, clientId) => {
   await using admin = stage.client.admin({ clientId });
   const names = numbers(3).map((number) => `${clientId}-${number}`);
   const topics = names.map((name) => ({ name, partitions: 8 }));
-  const impatient = await admin.createTopics(topics, { retryOnQuotaViolation: false });
+  const impatient = await admin.createTopics(topics, { retryOnQuotaViolation: false }).settled();
   assert.ok(impatient[2]?.error instanceof ThrottlingQuotaExceededError);
   assert.match(impatient[2].error.message, /controller_mutation_rate/);
   await admin.createTopics(topics, { ifNotExists: true }).orThrow();

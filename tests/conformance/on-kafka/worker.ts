@@ -206,7 +206,7 @@ export const workerScenarios: Record<string, Scenario> = {
     }
     await startWorker(stage, topic).settles(...accepted(['0', '2']));
     const admin = stage.client.admin();
-    await eventually(stage, async () => assert.equal((await admin.listShareGroupOffsets(topic))[0]?.lag, 0n));
+    await eventually(stage, async () => assert.equal((await admin.listShareGroupOffsets(topic).settled())[0]?.lag, 0n));
   },
 
   'a worker keeps its lock in a group that forbids renewals': async (stage, name) => {

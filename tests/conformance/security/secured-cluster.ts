@@ -122,7 +122,10 @@ async function admit(sdk: Client): Promise<void> {
   const credentials = (['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const).map((mechanism) => {
     return { user: username, password, mechanism };
   });
-  const outcomes = [...(await admin.alterUserScramCredentials(credentials)), ...(await admin.createAcls(acls()))];
+  const outcomes = [
+    ...(await admin.alterUserScramCredentials(credentials).settled()),
+    ...(await admin.createAcls(acls()).settled()),
+  ];
   const failed = outcomes.find(({ error }) => error !== undefined);
   if (failed !== undefined) throw failed.error;
 }

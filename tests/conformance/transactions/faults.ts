@@ -38,7 +38,7 @@ export const brokerFaults: readonly Fault[] = [
   {
     name: 'the coordinator of the group is cut off',
     begin: async ({ cluster, group }) => {
-      const [described] = await cluster.sdk.admin().describeGroups([group]);
+      const [described] = await cluster.sdk.admin().describeGroups([group]).settled();
       if (described?.error !== undefined || described === undefined)
         throw new Error(`the group ${group} has no coordinator`);
       cluster.cutOff(described.coordinator.id);
@@ -70,7 +70,7 @@ export const memberFaults: readonly Fault[] = [
     // This acts like an immediate session expiry. The members detect it in the middle of a transaction.
     name: 'all members are removed from the group',
     begin: async ({ cluster, group }) => {
-      await cluster.sdk.admin().removeMembersFromConsumerGroup(group);
+      await cluster.sdk.admin().removeMembersFromConsumerGroup(group).settled();
       return 0;
     },
     end: async () => {},

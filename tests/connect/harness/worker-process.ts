@@ -68,6 +68,7 @@ export class ConnectCluster implements AsyncDisposable {
     await this.client
       .admin()
       .removeMembersFromConsumerGroup(groupId)
+      .settled()
       .catch(() => {});
   }
 

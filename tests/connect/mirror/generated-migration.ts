@@ -110,13 +110,15 @@ class Migration {
 
   async deleteInTarget(): Promise<void> {
     await using admin = this.#mirror.target.admin();
-    await admin.deleteGroups([group]);
+    await admin.deleteGroups([group]).settled();
   }
 
   async trim(place: TopicPartition, tenths: number): Promise<void> {
     if (place.topic === 'compacted') return;
     await using admin = this.#mirror.source.admin();
-    await admin.deleteRecords([{ ...place, beforeOffset: await offsetAt(this.#mirror.source, place, tenths) }]);
+    await admin
+      .deleteRecords([{ ...place, beforeOffset: await offsetAt(this.#mirror.source, place, tenths) }])
+      .settled();
   }
 
   async recreate(place: TopicPartition): Promise<void> {

@@ -86,7 +86,7 @@ async function create(name: string, characters: string, configs = {}): Promise<v
 }
 
 async function overridesOf(name: string): Promise<object> {
-  const [described] = await target.describeConfigs([{ type: 'topic', name }]);
+  const [described] = await target.describeConfigs([{ type: 'topic', name }]).settled();
   const own = described?.entries.filter((entry) => entry.source === 'dynamic-topic') ?? [];
   return Object.fromEntries(own.map((entry) => [entry.name, entry.value]));
 }

@@ -1,7 +1,6 @@
 // Plays many histories at once through one worker, with a capture connector and a sink for each converter.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { orThrow } from '@naru/client';
 import { SeededRandom } from '@naru/runtime/simulated';
 import type pg from 'pg';
 import { waitUntil } from '../../harness/wait.ts';
@@ -45,7 +44,7 @@ export async function runHistories(
   await call(registry.url, 'PUT /config', { compatibility: 'NONE' });
   const named = histories.filter(({ features }) => !features.has('korean'));
   const topics = named.map((one) => ({ name: topicOf(one), partitions: one.features.has('spread') ? 3 : 1 }));
-  orThrow(await cluster.client.admin().createTopics(topics));
+  await cluster.client.admin().createTopics(topics).orThrow();
   for (const history of named) {
     const { seed, features } = history;
     if (laneOf(seed) === 'avro' && !features.has('incompatible') && !without.includes('backward'))

@@ -5,7 +5,7 @@
  */
 
 import { connect, type Socket } from 'node:net';
-import { Client, type NewTopic, orThrow } from '@naru/client';
+import { Client, type NewTopic } from '@naru/client';
 import {
   type CoordinatorSession,
   changeMembership,
@@ -132,7 +132,7 @@ async function watch(coordinators: readonly string[]): Promise<void> {
 
 async function createTopic(servers: string, topic: NewTopic): Promise<void> {
   await using client = new Client({ 'bootstrap.servers': servers });
-  orThrow(await client.admin({ 'default.api.timeout.ms': 20_000 }).createTopics([topic]));
+  await client.admin({ 'default.api.timeout.ms': 20_000 }).createTopics([topic]).orThrow();
 }
 
 async function holdConnections(servers: string, count: number): Promise<number> {
@@ -156,7 +156,7 @@ async function reassign(request: ObserverRequest & { command: 'reassign' }): Pro
   const { servers, topic, partition, replicas } = request;
   await using client = new Client({ 'bootstrap.servers': servers });
   const admin = client.admin({ 'default.api.timeout.ms': 20_000 });
-  orThrow(await admin.alterPartitionReassignments([{ topic, partition, replicas }]));
+  await admin.alterPartitionReassignments([{ topic, partition, replicas }]).orThrow();
 }
 
 async function coordinatorLeader(coordinators: readonly string[]): Promise<number> {

@@ -115,7 +115,8 @@ test('brokers outlast the time in which all names of their coordinators lead to 
     stage
       .client({ bootstrapServers: 'xb1:9092' })
       .admin()
-      .createTopics([{ name: 'u', partitions: 9 }]),
+      .createTopics([{ name: 'u', partitions: 9 }])
+      .settled(),
   );
   for (const name of brokerNames) sim.network.resetConnections(name);
   await sim.runFor(8_000);
@@ -140,7 +141,8 @@ test('brokers that have watched only the leader for elections return to the othe
     stage
       .client()
       .admin()
-      .createTopics([{ name: 'u' }]),
+      .createTopics([{ name: 'u' }])
+      .settled(),
     2_500,
   );
 });

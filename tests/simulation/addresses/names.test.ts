@@ -33,7 +33,10 @@ describe.each(sdkProtocols)('with the protocol %s', (protocol) => {
       sim.network.dns.delayMs = 100;
       stage.point(brokerNames, moved);
       await sim.runFor(10);
-      await sim.complete(Promise.all([sendToAll(producer, 'new'), admin.createTopics([{ name: 'u' }])]), 3_000);
+      await sim.complete(
+        Promise.all([sendToAll(producer, 'new'), admin.createTopics([{ name: 'u' }]).settled()]),
+        3_000,
+      );
       await sim.complete(readFromAll(consumer, 'new'), 10_000);
       expect([...former.ends(), ...current.ends()]).toEqual([1, 1, 1, 1, 1, 1]);
       expect(stage.warnings.join()).toContain('now lead to another cluster');
@@ -68,8 +71,14 @@ describe.each(sdkProtocols)('with the protocol %s', (protocol) => {
       for (const [partition, name] of brokerNames.entries()) {
         stage.point(brokerNames, () => name);
         const client = stage.client();
-        await stage.sim.complete(client.admin().createTopics([{ name }]), 1_000);
-        await stage.sim.complete(client.admin().describeConfigs([{ type: 'topic', name: 't' }]), 1_000);
+        await stage.sim.complete(client.admin().createTopics([{ name }]).settled(), 1_000);
+        await stage.sim.complete(
+          client
+            .admin()
+            .describeConfigs([{ type: 'topic', name: 't' }])
+            .settled(),
+          1_000,
+        );
         await stage.sim.complete(client.producer().send({ topic: 't', partition, value: 'v' }), 1_000);
       }
     },

@@ -26,7 +26,13 @@ describe.each(sdkProtocols)('with the protocol %s', (protocol) => {
     const client = stage.client();
     const producer = client.producer({ retries: 0 });
     await sim.complete(sendToAll(producer), 300);
-    await sim.complete(client.admin().createTopics([{ name: 'u' }]), 500);
+    await sim.complete(
+      client
+        .admin()
+        .createTopics([{ name: 'u' }])
+        .settled(),
+      500,
+    );
     await sim.complete(sendToAll(client.producer({ acks: 0 })), 4_000);
     const consumer = client.consumer({ groupId: 'g', autoOffsetReset: 'earliest' });
     consumer.subscribe(['t']);

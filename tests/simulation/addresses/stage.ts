@@ -62,7 +62,12 @@ export class AddressStage {
     const client = new Client({ bootstrapServers: `${prefix}b1:${peerPort}`, runtime, logger: false });
     const assignments = ids.map((id) => [id, ...ids.filter((other) => other !== id)]);
     await sim.runFor(200);
-    await sim.complete(client.admin().createTopics([{ name: 't', assignments }]));
+    await sim.complete(
+      client
+        .admin()
+        .createTopics([{ name: 't', assignments }])
+        .settled(),
+    );
     await sim.complete(client.close());
     await sim.runFor(200);
     const endOf = ({ replicas }: Broker, partition: number): number => {

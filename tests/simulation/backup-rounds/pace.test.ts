@@ -41,7 +41,16 @@ test('backup.spread.max.ms=0 lets a scheduled round run at full speed', async ()
 
 test.each<[string, (world: World) => unknown]>([
   ['a requested point', ({ call }) => call('requestBackupPoint')],
-  ['a deletion', ({ run, client }) => run(client.admin().deleteRecords([{ topic, partition: 0, beforeOffset: 50 }]))],
+  [
+    'a deletion',
+    ({ run, client }) =>
+      run(
+        client
+          .admin()
+          .deleteRecords([{ topic, partition: 0, beforeOffset: 50 }])
+          .settled(),
+      ),
+  ],
   ['a disk that fills', ({ cluster }) => cluster.node('b1').disk.tree.setFreeBytes(50_000)],
 ])('%s hurries the round', async (_, urge) => {
   const world = await duringRound();

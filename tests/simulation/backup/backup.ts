@@ -183,7 +183,7 @@ export class Backup {
     const configs = { 'segment.ms': 500, ...this.parameters.topicSettings };
     const topic = { name: purgedTopic, partitions: 1, replicationFactor: 3, configs };
     for (; ; await this.#pause()) {
-      const [outcome] = await admin.createTopics([topic]).catch(ignoreKafkaError);
+      const [outcome] = await admin.createTopics([topic]).settled().catch(ignoreKafkaError);
       if (outcome && (outcome.error === undefined || outcome.error.code === errorCodes.TOPIC_ALREADY_EXISTS)) break;
     }
     const place = { topic: purgedTopic, partition: 0 };
@@ -196,7 +196,10 @@ export class Backup {
       const retainedCount = Number(acked.at(-1)?.offset ?? -1) + 1 - log.deletableBelow;
       if (retainedCount <= 0 || this.#random.chance(0.8)) continue;
       log.deletableBelow += this.#random.chance(0.3) ? retainedCount : this.#random.nextInt(retainedCount);
-      await admin.deleteRecords([{ ...place, beforeOffset: log.deletableBelow }]).catch(ignoreKafkaError);
+      await admin
+        .deleteRecords([{ ...place, beforeOffset: log.deletableBelow }])
+        .settled()
+        .catch(ignoreKafkaError);
     }
   }
 

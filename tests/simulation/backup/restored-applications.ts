@@ -138,7 +138,7 @@ export class RestoredApplications {
     const configs = { 'errors.deadletterqueue.group.enable': true };
     const admin = this.#client.admin();
     await world.sim.complete(
-      admin.createTopics([{ name: lettersTopic, partitions: 1, replicationFactor: 3, configs }]),
+      admin.createTopics([{ name: lettersTopic, partitions: 1, replicationFactor: 3, configs }]).settled(),
     );
     const ran = new Set<string>();
     const topics = [...new Set(consumed.map(({ topic }) => topic))];

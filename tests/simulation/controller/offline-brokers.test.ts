@@ -20,7 +20,7 @@ async function started(seed: number, brokerConfig: Record<string, unknown> = {})
   const client = new Client({ bootstrapServers: 'b1:9092,b2:9092', runtime: cluster.client.runtime });
   const admin = client.admin();
   const create = async (extra: Partial<NewTopic> = {}) => {
-    const created = admin.createTopics([{ name: topic, partitions: 1, replicationFactor: 3, ...extra }]);
+    const created = admin.createTopics([{ name: topic, partitions: 1, replicationFactor: 3, ...extra }]).settled();
     return (await cluster.sim.complete(created))[0];
   };
   return { cluster, create };
@@ -113,7 +113,7 @@ describe('a topic that is created while one of its brokers is down', () => {
     cluster.crashBroker(away);
     await untilGone(world, away);
     const admin = new Client({ bootstrapServers: 'b1:9092', runtime: cluster.client.runtime }).admin();
-    expect(await cluster.sim.complete(admin.deleteTopics([topic]))).toMatchObject([{ error: undefined }]);
+    expect(await cluster.sim.complete(admin.deleteTopics([topic]).settled())).toMatchObject([{ error: undefined }]);
     await create();
     const producer = await write(world, 10);
     expect(producer.acked[0]?.offset).toBe(0);
@@ -152,7 +152,7 @@ describe('a topic that is created while one of its brokers is down', () => {
     cluster.crashBroker(away);
     await untilGone(world, away);
     const admin = new Client({ bootstrapServers: 'b1:9092', runtime: cluster.client.runtime }).admin();
-    expect(await cluster.sim.complete(admin.createPartitions([{ topic, count: 4 }]))).toMatchObject([
+    expect(await cluster.sim.complete(admin.createPartitions([{ topic, count: 4 }]).settled())).toMatchObject([
       { error: undefined },
     ]);
     const given = { name: 'given', partitions: undefined, replicationFactor: undefined, assignments: [[away, 2, 1]] };
@@ -181,7 +181,10 @@ test.each(testSeeds([1, 2]))(
     const client = new Client({ bootstrapServers: 'b1:9092,b2:9092,b3:9092', runtime: cluster.client.runtime });
     const producer = client.producer();
     const createAndWrite = async (name: string): Promise<void> => {
-      const [created] = await client.admin().createTopics([{ name, partitions: 1, replicationFactor: 3 }]);
+      const [created] = await client
+        .admin()
+        .createTopics([{ name, partitions: 1, replicationFactor: 3 }])
+        .settled();
       if (created?.error !== undefined) throw created.error;
       await producer.send({ topic: name, value: `value of ${name}` });
       sent.set(name, `value of ${name}`);

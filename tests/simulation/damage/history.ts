@@ -143,7 +143,7 @@ export async function electPreferred(machines: Machines): Promise<void> {
   await machines.until('all replicas are in sync', () => machines.areInSync());
   await machines.complete(
     'leaders are elected',
-    machines.client.admin().electLeaders('preferred', machines.partitions),
+    machines.client.admin().electLeaders('preferred', machines.partitions).settled(),
   );
   await machines.sim.runFor(20);
   await machines.until('all replicas are in sync', () => machines.areInSync());

@@ -54,7 +54,10 @@ export class HostWorkload {
     const isComplete = (name: PartitionName): boolean =>
       this.#replicasOf(name)?.every((id) => !nodes.includes(`b${id}`) || isInSync(name, id)) ?? false;
     await machines.until('all running replicas are in sync', () => this.#partitions.every(isComplete));
-    await machines.complete('leaders are elected', machines.client.admin().electLeaders('preferred', this.#partitions));
+    await machines.complete(
+      'leaders are elected',
+      machines.client.admin().electLeaders('preferred', this.#partitions).settled(),
+    );
   }
 
   async write(value: string): Promise<void> {

@@ -95,7 +95,7 @@ async function drain({ client, sim }: Machines): Promise<Map<string, { attempt: 
     ran.set(jobOf(record, record.offset), { attempt, value: String(record.value) });
   });
   do await Promise.race([worker.done, new Promise<void>((resolve) => sim.at(200, resolve))]);
-  while ((await client.admin().listShareGroupOffsets(groupId)).some(({ lag }) => lag !== 0n));
+  while ((await client.admin().listShareGroupOffsets(groupId).settled()).some(({ lag }) => lag !== 0n));
   await worker.close();
   return ran;
 }

@@ -40,17 +40,19 @@ function code(outcome: { readonly error: KafkaError | undefined } | undefined): 
 describe('offsets of a group without members', () => {
   test('are altered, listed and survive their coordinator (G3); each partition has its own result', async () => {
     const outcomes = await done(
-      admin.alterGroupOffsets('g', [
-        { topic, partition: 0, offset: 5n, leaderEpoch: 0, metadata: 'here' },
-        { topic, partition: 1, offset: 6n, metadata: 'far too long for that' },
-        { topic, partition: 9, offset: 7n },
-        { topic: 'none', partition: 0, offset: 8n },
-      ]),
+      admin
+        .alterGroupOffsets('g', [
+          { topic, partition: 0, offset: 5n, leaderEpoch: 0, metadata: 'here' },
+          { topic, partition: 1, offset: 6n, metadata: 'far too long for that' },
+          { topic, partition: 9, offset: 7n },
+          { topic: 'none', partition: 0, offset: 8n },
+        ])
+        .settled(),
     );
     expect(outcomes.map(code)).toEqual([undefined, 12, 3, 3]);
     const expected = [{ topic, partition: 0, offset: 5n, leaderEpoch: 0, metadata: 'here' }];
     expect(await done(admin.listGroupOffsets('g'))).toEqual(expected);
-    const [described] = await done(admin.describeGroups(['g']));
+    const [described] = await done(admin.describeGroups(['g']).settled());
     expect(described).toMatchObject({ state: 'Empty', members: [], error: undefined });
     cluster.crashBroker(described?.coordinator.id as number);
     expect(await done(admin.listGroupOffsets('g'))).toEqual(expected);
@@ -60,7 +62,7 @@ describe('offsets of a group without members', () => {
   });
 
   test('expire (KIP-211)', async () => {
-    await done(admin.alterGroupOffsets('g', [{ topic, partition: 0, offset: 5n }]));
+    await done(admin.alterGroupOffsets('g', [{ topic, partition: 0, offset: 5n }]).settled());
     await cluster.sim.runFor(50_000);
     expect(await done(admin.listGroupOffsets('g'))).toHaveLength(1);
     await cluster.sim.runFor(50_000);
@@ -71,11 +73,11 @@ describe('offsets of a group without members', () => {
   test('are deleted with their topic and with the group', async () => {
     await cluster.createTopic('short', 1, 3);
     const offsets = [topic, 'short'].map((name) => ({ topic: name, partition: 0, offset: 1n }));
-    await done(admin.alterGroupOffsets('g', offsets));
-    await done(admin.deleteTopics(['short']));
+    await done(admin.alterGroupOffsets('g', offsets).settled());
+    await done(admin.deleteTopics(['short']).settled());
     await cluster.sim.runFor(2_000);
     expect((await done(admin.listGroupOffsets('g'))).map((one) => one.topic)).toEqual([topic]);
-    expect((await done(admin.deleteGroups(['g', 'none']))).map(code)).toEqual([undefined, 69]);
+    expect((await done(admin.deleteGroups(['g', 'none']).settled())).map(code)).toEqual([undefined, 69]);
     expect(await done(admin.listGroupOffsets('g'))).toEqual([]);
     expect((await done(admin.describeGroups(['g'])))[0]).toMatchObject({ state: 'Dead' });
   });
@@ -83,7 +85,7 @@ describe('offsets of a group without members', () => {
 
 test('the groups of all brokers are listed, also by state', async () => {
   for (const id of ['a', 'b', 'c', 'd', 'e']) {
-    await done(admin.alterGroupOffsets(id, [{ topic, partition: 0, offset: 1n }]));
+    await done(admin.alterGroupOffsets(id, [{ topic, partition: 0, offset: 1n }]).settled());
   }
   await withMember('with member');
   const listed = await done(admin.listGroups());
@@ -102,12 +104,12 @@ test('the offsets of a group with members cannot be altered or deleted', async (
     generation: 1,
     members: [{ memberId: member.memberId, clientId: 'sim', clientHost: expect.stringMatching(/^\//) }],
   });
-  expect(code((await done(admin.deleteGroups(['g'])))[0])).toBe(68);
+  expect(code((await done(admin.deleteGroups(['g']).settled()))[0])).toBe(68);
   const change = [{ topic, partition: 0, offset: 0n }];
-  expect(code((await done(admin.alterGroupOffsets('g', change)))[0])).toBe(25);
-  expect(code((await done(admin.deleteGroupOffsets('g', change)))[0])).toBe(86);
+  expect(code((await done(admin.alterGroupOffsets('g', change).settled()))[0])).toBe(25);
+  expect(code((await done(admin.deleteGroupOffsets('g', change).settled()))[0])).toBe(86);
   await done(member.leave());
-  expect((await done(admin.deleteGroupOffsets('g', change))).map(code)).toEqual([undefined]);
+  expect((await done(admin.deleteGroupOffsets('g', change).settled())).map(code)).toEqual([undefined]);
   expect((await done(admin.listGroupOffsets('g'))).map(({ partition }) => partition)).toEqual([1, 2]);
 });
 
@@ -118,12 +120,12 @@ test.each(['naru', 'kafka'] as const)('the offsets of a deleted topic can be del
   await done(admin.deleteTopics(['old']).orThrow());
   await cluster.sim.runFor(5_000);
   const client = new Client({ bootstrapServers: 'b1:9092', runtime: cluster.client.runtime, protocol });
-  expect((await done(client.admin().deleteGroupOffsets('g', [old]))).map(code)).toEqual([undefined]);
+  expect((await done(client.admin().deleteGroupOffsets('g', [old]).settled())).map(code)).toEqual([undefined]);
   expect(await done(admin.listGroupOffsets('g'))).toMatchObject([{ topic }]);
 });
 
 test('clients cannot write to __consumer_offsets', async () => {
-  await done(admin.alterGroupOffsets('g', [{ topic, partition: 0, offset: 1n }]));
+  await done(admin.alterGroupOffsets('g', [{ topic, partition: 0, offset: 1n }]).settled());
   const client = new Client({ bootstrapServers: 'b1:9092,b2:9092,b3:9092', runtime: cluster.client.runtime });
   const sent = client.producer().send({ topic: '__consumer_offsets', partition: 0, value: Buffer.from('x') });
   await expect(done(sent)).rejects.toMatchObject({ code: 17 });

@@ -59,7 +59,7 @@ describe('__consumer_offsets when the first consumer starts before the other bro
     const runtime = cluster.client.runtime;
     const admin = new Client({ bootstrapServers: 'b1:9092,b2:9092,b3:9092', runtime }).admin();
     const commit = { topic: 'events', partition: 0, offset: 7n };
-    await cluster.sim.complete(admin.alterGroupOffsets('g', [commit]));
+    await cluster.sim.complete(admin.alterGroupOffsets('g', [commit]).settled());
     await cluster.restartBroker(2);
     await untilInSync(cluster, 2);
     await cluster.restartBroker(3);
@@ -79,7 +79,7 @@ describe('__consumer_offsets when the first consumer starts before the other bro
     const commitAll = async (offset: bigint): Promise<void> => {
       for (const group of groups) {
         const begunMs = cluster.sim.nowMs;
-        const [outcome] = await admin.alterGroupOffsets(group, [{ topic: 'events', partition: 0, offset }]);
+        const [outcome] = await admin.alterGroupOffsets(group, [{ topic: 'events', partition: 0, offset }]).settled();
         expect(outcome?.error).toBeUndefined();
         slowestMs = Math.max(slowestMs, cluster.sim.nowMs - begunMs);
       }
@@ -114,7 +114,7 @@ describe('__consumer_offsets when the first consumer starts before the other bro
     await findCoordinator(cluster);
     const admin = new Client({ bootstrapServers: 'b1:9092', runtime: cluster.client.runtime }).admin();
     const [moved] = await cluster.sim.complete(
-      admin.alterPartitionReassignments([{ topic, partition: 0, replicas: [1] }]),
+      admin.alterPartitionReassignments([{ topic, partition: 0, replicas: [1] }]).settled(),
     );
     expect(moved?.error).toBeUndefined();
     await cluster.restartBroker(2);

@@ -75,7 +75,7 @@ beforeEach(async () => {
   const expiry = { 'offsets.retention.check.interval.ms': 50_000, 'offsets.retention.minutes': 1 };
   await start({ 'offsets.topic.num.partitions': 1, ...expiry }, 3);
   admin = new Client({ bootstrapServers: 'b1:9092,b2:9092,b3:9092', runtime: cluster.client.runtime }).admin();
-  await done(admin.describeShareGroups([groupId]));
+  await done(admin.describeShareGroups([groupId]).settled());
 });
 
 afterEach(async () => {
@@ -162,7 +162,9 @@ test('a leader without the state contributes the end offset to a description', a
   await produce(batch(10));
   await consume();
   const counts = { waiting: 2, delayed: 2, dead: 1 };
-  expect(await done(admin.listShareGroupOffsets(groupId))).toMatchObject([{ startOffset: 3n, lag: 4n, counts }]);
+  expect(await done(admin.listShareGroupOffsets(groupId).settled())).toMatchObject([
+    { startOffset: 3n, lag: 4n, counts },
+  ]);
 });
 
 test('a record that awaits its dead letter is finished although the group has no members', async () => {
@@ -193,7 +195,7 @@ test('an added partition starts at its first offset, and progress lasts as long 
   await cluster.sim.runFor(130_000);
   expect(await listed()).toEqual(['share Empty']);
   expect(await load()).toMatchObject(progress);
-  await done(admin.deleteTopics([topic]));
+  await done(admin.deleteTopics([topic]).settled());
   await cluster.sim.runFor(1_000);
   expect(shard().committed.shareGroups.get(groupId)?.partitions).toEqual([]);
   await cluster.sim.runFor(50_000);

@@ -196,7 +196,7 @@ export class Queue {
   }
 
   async #reportedLag(): Promise<string | undefined> {
-    const listed = this.#admin.listShareGroupOffsets(queueGroup);
+    const listed = this.#admin.listShareGroupOffsets(queueGroup).settled();
     if (!(await this.#succeeds(listed))) return 'the offsets of the group cannot be listed';
     const behind = (await listed).find(({ lag }) => lag !== 0n);
     return behind && `${behind.topic}-${behind.partition} has the lag ${behind.lag}`;

@@ -27,7 +27,7 @@ async function move(name: string, replicas: [number, ...number[]]): Promise<void
   await sim.complete(admin.alterPartitionReassignments([{ topic: name, partition: 0, replicas }]).orThrow());
   await sim.runUntil(() => `${cluster.isrOf(name, 0).toSorted()}` === `${replicas.toSorted()}`);
   await sim.runFor(100);
-  await sim.complete(admin.electLeaders('preferred', [{ topic: name, partition: 0 }]));
+  await sim.complete(admin.electLeaders('preferred', [{ topic: name, partition: 0 }]).settled());
   await sim.runUntil(() => cluster.leaderOf(name, 0) === replicas[0]);
   await sim.runFor(100);
 }

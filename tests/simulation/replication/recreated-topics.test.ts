@@ -52,7 +52,7 @@ describe.each(['no other fault', 'an expired session', 'a running repair'])('row
       await sim.runFor(random.nextInt(6 * syncMs));
     }
     for (let count = 1 + random.nextInt(4); count > 0; count--) {
-      await sim.complete(admin.deleteTopics([topic]));
+      await sim.complete(admin.deleteTopics([topic]).settled());
       await create();
       await sim.runFor(random.nextInt(2) * random.nextInt(2 * syncMs));
     }

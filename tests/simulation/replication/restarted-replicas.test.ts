@@ -30,7 +30,12 @@ describe('after an unclean election (row 67)', () => {
       const scenario = await OlderCopy.prepare(stop);
       const { cluster, faulty, intact } = scenario;
       await scenario.start([faulty]);
-      await cluster.sim.complete(scenario.client.admin().electLeaders('unclean', [{ topic, partition: 0 }]));
+      await cluster.sim.complete(
+        scenario.client
+          .admin()
+          .electLeaders('unclean', [{ topic, partition: 0 }])
+          .settled(),
+      );
       await scenario.start(intact);
       expect(cluster.leaderOf(topic, 0)).toBe(faulty);
       expect(cluster.isrOf(topic, 0)).toHaveLength(3);

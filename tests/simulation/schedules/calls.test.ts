@@ -79,7 +79,7 @@ test('neither a second declaration nor an additional occurrence shifts a rule', 
     const { dueAt } = await declare('old');
     await pause(13_000);
     expect(await declare('new')).toMatchObject({ dueAt: dueAt + 10_000, replaced: true });
-    expect(await admin.sendScheduled(topic, ['r', 'none'])).toMatchObject([
+    expect(await admin.sendScheduled(topic, ['r', 'none']).settled()).toMatchObject([
       { wasWaiting: true },
       { wasWaiting: false },
     ]);

@@ -8,6 +8,8 @@ import { exportCluster } from '../../../services/cli/src/apply/export.ts';
 import { loginsOf } from '../../../services/cli/src/apply/logins.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
+const settling = (outcomes: unknown): never => ({ settled: async () => outcomes }) as never;
+
 type Resource = { readonly type: 'topic' | 'broker' | 'group'; readonly name: string };
 type Apply = (file: object, options?: Partial<ApplyOptions>) => Promise<Result>;
 
@@ -57,7 +59,7 @@ describe.each(['naru', 'kafka'] as const)('over the protocol of %s', (protocol) 
       const topic = { type: 'topic', name: 't0' } as const;
       const roundTrip = async (resource: Resource, name: string, text: string): Promise<unknown> => {
         await admin.incrementalAlterConfigs([{ resource, set: { [name]: text } }]).orThrow();
-        return (await admin.describeConfigs([resource]))[0]?.entries.find((one) => one.name === name)?.value;
+        return (await admin.describeConfigs([resource]).settled())[0]?.entries.find((one) => one.name === name)?.value;
       };
       for (const [name, setting] of Object.entries(logConfigDefinition.settings)) {
         if (!('default' in setting) || typeof setting.default !== 'number') continue;
@@ -104,7 +106,7 @@ describe.each(['naru', 'kafka'] as const)('over the protocol of %s', (protocol) 
           error: new ThrottlingQuotaExceededError('the memory is full'),
         },
       ];
-      vi.spyOn(admin, 'createTopics').mockResolvedValueOnce([]).mockResolvedValue(full);
+      vi.spyOn(admin, 'createTopics').mockReturnValueOnce(settling([])).mockReturnValue(settling(full));
       expect((await apply(topicsOf(2, 1))).mistakes[0]?.message).toMatch(/15 seconds: the memory is full/);
     }));
 
@@ -126,8 +128,8 @@ describe.each(['naru', 'kafka'] as const)('over the protocol of %s', (protocol) 
     withCluster(async (apply, admin) => {
       const interruption = new AbortController();
       const create = vi.spyOn(admin, 'createTopics');
-      if (!isEarly) create.mockResolvedValueOnce([]);
-      create.mockImplementation(() => new Promise(() => queueMicrotask(() => interruption.abort())) as never);
+      if (!isEarly) create.mockReturnValueOnce(settling([]));
+      create.mockImplementation(() => settling(new Promise(() => queueMicrotask(() => interruption.abort()))));
       const { outcome, mistakes } = await apply(topicsOf(3, 1), { signal: interruption.signal });
       expect([outcome, ...mistakes.map(({ message }) => message)]).toEqual(
         isEarly ? ['refused'] : ['interrupted', expect.stringContaining('and 2 more may have been made')],

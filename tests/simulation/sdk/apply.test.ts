@@ -43,14 +43,19 @@ async function withCluster<T>(work: (stage: Stage) => Promise<T>, protocol: 'nar
     const call = async (name: string, ...args: { validateOnly?: boolean }[]): Promise<unknown> => {
       const client = new Client(settings);
       const admin = client.admin();
-      const result = await Reflect.get(admin, name)
-        .apply(admin, args)
-        .finally(() => client.close());
+      const called = Reflect.get(admin, name).apply(admin, args);
+      const result = await (called.settled?.() ?? called).finally(() => client.close());
       if (!name.startsWith('describe') && !args[1]?.validateOnly && changingCalls++ === failingCall)
         throw new Error('lost');
       return result;
     };
-    const admin = new Proxy({} as Admin, { get: (_, name: string) => call.bind(undefined, name) });
+    const method =
+      (name: string) =>
+      (...args: never[]) => {
+        const result = call(name, ...args);
+        return Object.assign(result, { settled: () => result });
+      };
+    const admin = new Proxy({} as Admin, { get: (_, name: string) => method(name) });
     return applyFile(
       user === 'ANONYMOUS' ? root : admin,
       loginsOf(settings),

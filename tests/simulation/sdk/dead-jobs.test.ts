@@ -35,12 +35,16 @@ test.each(sdkProtocols)('the jobs of an outage run again in their group only, pr
     });
     await stage.pause(25_000);
     isDown = false;
-    expect(await admin.retryDeadJobs('q')).toEqual([{ ...first, retried: 30, notDead: [], error: undefined }]);
+    expect(await admin.retryDeadJobs('q').settled()).toEqual([
+      { ...first, retried: 30, notDead: [], error: undefined },
+    ]);
     await stage.pause(2_000);
     expect(ran).toEqual(numbers(30).map((value) => `${value}:1`));
     await other.settles(...accepted(numbers(30)));
     const unprocessed = { lost: 0, discarded: 0, evicted: 0, retryable: 0 };
-    expect(await admin.listShareGroupOffsets('q')).toMatchObject([{ lag: 0n, counts: { dead: 0 }, unprocessed }]);
+    expect(await admin.listShareGroupOffsets('q').settled()).toMatchObject([
+      { lag: 0n, counts: { dead: 0 }, unprocessed },
+    ]);
   }),
 );
 
@@ -62,8 +66,8 @@ test('jobs are listed in pages, and are selected by their place and time', () =>
     expect(placesOf(await admin.listDeadJobs('q', { limit: 3, after: page[1] }))).toBe('0@2 1@0 1@1');
     await stage.pause(2_000);
     const since = Math.floor(cluster.client.runtime.clock.wallMs());
-    expect(await admin.retryDeadJobs('q', { ...first, offsets: [] })).toMatchObject([{ retried: 0 }]);
-    expect(await admin.retryDeadJobs('q', { ...first, offsets: [9n, 1n, 1n] })).toMatchObject([
+    expect(await admin.retryDeadJobs('q', { ...first, offsets: [] }).settled()).toMatchObject([{ retried: 0 }]);
+    expect(await admin.retryDeadJobs('q', { ...first, offsets: [9n, 1n, 1n] }).settled()).toMatchObject([
       { retried: 1, notDead: [9n] },
     ]);
     await rejectAll(stage, ['2'], { deadLetter: 'q-dead' });
@@ -80,7 +84,7 @@ test('a deletion ends dead jobs and loses retried ones, and a reset empties the 
     const admin = stage.client.admin();
     const expectState = async (places: string, progress: object): Promise<void> => {
       expect(placesOf(await admin.listDeadJobs('q'))).toBe(places);
-      expect(await admin.listShareGroupOffsets('q')).toMatchObject([progress]);
+      expect(await admin.listShareGroupOffsets('q').settled()).toMatchObject([progress]);
     };
     await createQueue(stage, 'q', numbers(5));
     await rejectAll(stage, numbers(5));
@@ -104,7 +108,9 @@ test('Q8: a retry for a group without members survives a power failure in its mi
   await cluster.restartBroker(1);
   expect(await sim.complete(retry)).toMatchObject([{ retried: 4_500 }]);
   await sim.runUntil(() => cluster.broker(1).shares.partitions.length === 0);
-  expect(await sim.complete(admin.listShareGroupOffsets('q'))).toMatchObject([{ startOffset: 0n, lag: 4_500n }]);
+  expect(await sim.complete(admin.listShareGroupOffsets('q').settled())).toMatchObject([
+    { startOffset: 0n, lag: 4_500n },
+  ]);
   await sim.complete(startWorker(stage, 'q', { concurrency: 500 }).settles(...accepted(numbers(4_500))));
 });
 
@@ -128,7 +134,7 @@ test('Q8: a coordinator that ignores dead jobs confirms no retry, and its succes
     await eventually(stage, () => assert.equal(outcomes.length, 3));
     vi.restoreAllMocks();
     expect(placesOf(await admin.listDeadJobs('q'))).toBe('0@0 0@1 0@2');
-    expect(await admin.listShareGroupOffsets('q')).toMatchObject([
+    expect(await admin.listShareGroupOffsets('q').settled()).toMatchObject([
       { counts: { dead: 3 }, unprocessed: { retryable: 3 } },
     ]);
   }));

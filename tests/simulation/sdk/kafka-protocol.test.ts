@@ -82,7 +82,7 @@ describe.each([1, 2])('transaction.version=%i', (level) => {
       const transaction = await producer.transaction();
       await transaction.send({ topic: 'out', value: 'b' });
       // A late copy of the first commit must not apply to the second transaction.
-      expect(await stage.client.admin().describeTransactions(['shop'])).toMatchObject([{ producerEpoch: 1 }]);
+      expect(await stage.client.admin().describeTransactions(['shop']).settled()).toMatchObject([{ producerEpoch: 1 }]);
       await transaction.commit();
       await stage.pause(500);
       expect(await valuesOf(stage, partitions)).toEqual(['a', 'b']);

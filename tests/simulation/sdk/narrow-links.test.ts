@@ -27,7 +27,12 @@ describe.each(sdkProtocols)('with the protocol %s', (protocol) => {
     const cluster = await SimulatedCluster.start({ seed: 1, brokers, coordinators: 1, brokerConfig });
     const { sim } = cluster;
     const near = stageOf('naru', cluster).client;
-    await sim.complete(near.admin().createTopics([{ name: 't', partitions }]));
+    await sim.complete(
+      near
+        .admin()
+        .createTopics([{ name: 't', partitions }])
+        .settled(),
+    );
     const { runtime } = sim.addNode('far');
     const hosts = Array.from({ length: brokers }, (_, index) => `b${index + 1}`);
     const warnings: string[] = [];

@@ -61,7 +61,12 @@ describe.each(sdkProtocols)('a consumer with client.rack, on the %s protocol', (
     const brokerConfig = { 'replica.selector.class': selector, 'transaction.state.log.num.partitions': 1 };
     const cluster = await SimulatedCluster.start({ seed: 1, coordinators: 1, racks: ['a', 'b/h', 'cc'], brokerConfig });
     const scene = new Scene(cluster, protocol, rack);
-    await cluster.sim.complete(scene.client.admin().createTopics([{ name: topic, assignments: [[1, 2, 3]] }]));
+    await cluster.sim.complete(
+      scene.client
+        .admin()
+        .createTopics([{ name: topic, assignments: [[1, 2, 3]] }])
+        .settled(),
+    );
     scene.consumer.assign([partition]);
     scene.consumer.seek(partition, 0);
     await cluster.sim.complete(

@@ -17,7 +17,7 @@ const brokerConfig = {
 const everyday = {
   'topics, records and offsets': async (stage: ServiceStage, topic: string) => {
     const admin = stage.client.admin();
-    expect(await admin.createTopics([{ name: topic, partitions: 1, replicationFactor: 1 }])).toMatchObject([
+    expect(await admin.createTopics([{ name: topic, partitions: 1, replicationFactor: 1 }]).settled()).toMatchObject([
       { error: undefined, partitions: 1, replicationFactor: 1 },
     ]);
     await admin.createPartitions([{ topic, count: 2 }]).orThrow();
@@ -27,7 +27,7 @@ const everyday = {
     expect(await admin.listGroupOffsets('g')).toMatchObject([{ ...place, offset: 6n }]);
     expect(await valuesOf(stage, [place], { groupId: 'g' })).toEqual(['6', '7', '8']);
     expect(await admin.fetchTopicOffsets(topic)).toMatchObject([{ high: 9n }, { high: 0n }]);
-    expect((await admin.describeConfigs([{ type: 'topic', name: topic }]))[0]?.entries).not.toEqual([]);
+    expect((await admin.describeConfigs([{ type: 'topic', name: topic }]).settled())[0]?.entries).not.toEqual([]);
     await admin.deleteTopics([topic]).orThrow();
   },
   'Streams counts through a repartition': async (stage: ServiceStage, topic: string, isExactlyOnce = false) => {
@@ -135,7 +135,14 @@ test('a feature that needs a newer version fails at once, and the error names th
     ['transactions', (client) => client.producer({ transactionalId: 't' }).transaction()],
     ['static membership', (client) => poll(client, { groupInstanceId: 'one' })],
     ['server-assigned groups', (client) => poll(client, { groupProtocol: 'consumer' })],
-    ['default sizes of new topics', (client) => client.admin().createTopics([{ name: 'new' }])],
+    [
+      'default sizes of new topics',
+      (client) =>
+        client
+          .admin()
+          .createTopics([{ name: 'new' }])
+          .settled(),
+    ],
     ["the offset 'max-timestamp'", (client) => client.admin().listOffsets([{ ...place, spec: 'max-timestamp' }])],
     ['listing groups by state', (client) => client.admin().listGroups({ states: ['Stable'] })],
     ['managing ACLs', (client) => client.admin().describeAcls()],

@@ -24,7 +24,7 @@ describe.each(sdkProtocols)('with the protocol %s', (protocol) => {
     const { runtime } = node;
     const client = new Client({ bootstrapServers: 'b1:9092', protocol, runtime, logger, requestTimeoutMs: 5_000 });
     const [admin, producer] = [client.admin(), client.producer({ retries: 0, lingerMs: 0 })];
-    await sim.complete(admin.createTopics([{ name: 't' }, { name: 'idle' }]));
+    await sim.complete(admin.createTopics([{ name: 't' }, { name: 'idle' }]).settled());
     const consumer = client.consumer({ groupId: 'g' });
     consumer.subscribe(['idle']);
     void consumer.run({}, async () => {});
@@ -33,7 +33,7 @@ describe.each(sdkProtocols)('with the protocol %s', (protocol) => {
       Promise.all([
         producer.send({ topic: 't', value: 'v' }),
         consumer.committed([{ topic: 'idle', partition: 0 }]),
-        admin.describeConfigs([{ type: 'topic', name: 't' }]),
+        admin.describeConfigs([{ type: 'topic', name: 't' }]).settled(),
       ]);
     await sim.complete(work());
     await sim.runFor(10_000);

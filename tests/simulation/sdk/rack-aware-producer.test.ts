@@ -25,7 +25,12 @@ describe.each(sdkProtocols)('a producer with partitioner.rack.aware, on the %s p
     const cluster = await SimulatedCluster.start({ seed: 1, coordinators: 1, racks: ['a', 'b/h', 'cc'] });
     const { runtime } = cluster.client;
     const client = new Client({ bootstrapServers: 'b1:9092,b3:9092', protocol, runtime, logger: false });
-    await cluster.sim.complete(client.admin().createTopics([{ name: topic, assignments }]));
+    await cluster.sim.complete(
+      client
+        .admin()
+        .createTopics([{ name: topic, assignments }])
+        .settled(),
+    );
     const producer = client.producer({ partitionerRackAware: true, clientRack: 'b', batchSize: 0, ...settings });
     const written = async (hasKeys = false): Promise<number[]> => {
       const records = Array.from({ length: 40 }, (_, i) => ({ topic, key: hasKeys ? `${i}` : null, value: 'v' }));
@@ -63,7 +68,7 @@ describe.each(sdkProtocols)('a producer with partitioner.rack.aware, on the %s p
     expect(await afterChange()).toEqual(all);
     await cluster.restartBroker(2);
     await cluster.sim.runFor(10_000);
-    await cluster.sim.complete(client.admin().electLeaders('preferred'));
+    await cluster.sim.complete(client.admin().electLeaders('preferred').settled());
     expect(await afterChange()).toEqual([1, 3]);
   });
 });

@@ -29,7 +29,7 @@ function ofAdmin(call: (admin: ReturnType<Client['admin']>, name: string) => Pro
 
 const forAnyBroker: Record<string, Operation> = {
   listTopics: ofAdmin((admin) => admin.listTopics()),
-  describeConfigs: ofAdmin((admin) => admin.describeConfigs([{ type: 'topic', name: 't' }])),
+  describeConfigs: ofAdmin((admin) => admin.describeConfigs([{ type: 'topic', name: 't' }]).settled()),
 };
 
 const forRoles: Record<string, Operation> = {

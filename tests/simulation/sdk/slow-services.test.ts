@@ -26,7 +26,7 @@ test.each(['client', 'direct'] as const)('topics that are throttled until the ti
     await admin.alterClientQuotas([{ entity: { clientId: null }, set: { controller_mutation_rate: 0.1 } }]).orThrow();
     const startMs = stage.nowMs();
     const topics = ['a', 'b'].map((name) => ({ name, partitions: 5 }));
-    const [created, throttled] = await admin.createTopics(topics, { timeoutMs: 3_000 });
+    const [created, throttled] = await admin.createTopics(topics, { timeoutMs: 3_000 }).settled();
     expect(created?.error).toBeUndefined();
     expect(throttled?.error).toBeInstanceOf(ThrottlingQuotaExceededError);
     expect(throttled?.error?.message).toContain('controller_mutation_rate');
@@ -94,13 +94,12 @@ test('the steps of an admin call share one timeout, and its error has no fractio
   });
 });
 
-test('unchecked failures of quotas and users are logged', () =>
-  withService({}, async ({ client, pause, warnings }) => {
-    await client.admin().alterClientQuotas([{ entity: { user: 'alice' }, set: { producer_byte_rate: -1 } }]);
-    await client.admin().alterUserScramCredentials([{ user: 'bob', mechanism: 'SCRAM-SHA-256' }]);
-    await pause(2_000);
-    expect(warnings).toEqual([
-      expect.stringContaining('alterClientQuotas failed for the quotas of {"user":"alice"}'),
-      expect.stringContaining('alterUserScramCredentials failed for the user bob'),
-    ]);
+test('failed changes of quotas and users name their subjects', () =>
+  withService({}, async ({ client }) => {
+    await expect(
+      client.admin().alterClientQuotas([{ entity: { user: 'alice' }, set: { producer_byte_rate: -1 } }]),
+    ).rejects.toThrow('alterClientQuotas failed for the quotas of {"user":"alice"}');
+    await expect(
+      client.admin().alterUserScramCredentials([{ user: 'bob', mechanism: 'SCRAM-SHA-256' }]),
+    ).rejects.toThrow('alterUserScramCredentials failed for the user bob');
   }));

@@ -144,7 +144,7 @@ test('other keys pass a blocked one until the look-ahead ends, which is reported
     await settles('a0 released', 'b accepted');
     const reported = () => cluster.broker(1).consoleParts.conditions.report((name) => name === 'share-limit-reached');
     expect(reported()).toMatchObject([{ text: expect.stringMatching(/q-0.*cannot look past/) }]);
-    expect(await stage.client.admin().listShareGroupOffsets('q')).toMatchObject([{ lag: 45_001n }]);
+    expect(await stage.client.admin().listShareGroupOffsets('q').settled()).toMatchObject([{ lag: 45_001n }]);
     await stage.client
       .admin()
       .deleteRecords([{ topic: 'q', partition: 0, beforeOffset: 45_001n }])

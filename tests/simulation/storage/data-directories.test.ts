@@ -174,7 +174,7 @@ describe('a fault of one directory', () => {
     const stage = await DisksStage.start({ brokers: 1 });
     const { cluster } = stage;
     stage.disk.volume('/a').hang();
-    await cluster.sim.complete(stage.client.admin().deleteTopics([topic]));
+    await cluster.sim.complete(stage.client.admin().deleteTopics([topic]).settled());
     await cluster.createTopic(topic, 1, 1);
     await cluster.sim.runFor(1_000);
     expect(cluster.logOf(1, topic)).toBeUndefined();
@@ -221,7 +221,12 @@ describe('a changed set of directories', () => {
   test('an old disk is not trusted after its replica has continued on another disk', async () => {
     const stage = await DisksStage.start({ brokers: 1 });
     await stage.restartWith('/c,/b');
-    await stage.cluster.sim.complete(stage.client.admin().electLeaders('unclean', [{ topic, partition: 0 }]));
+    await stage.cluster.sim.complete(
+      stage.client
+        .admin()
+        .electLeaders('unclean', [{ topic, partition: 0 }])
+        .settled(),
+    );
     await stage.write(0, 3);
     for (let start = 0; start < 2; start++) {
       await stage.restartWith('/a,/b');

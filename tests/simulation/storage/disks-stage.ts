@@ -105,7 +105,10 @@ export class DisksStage {
 
   /** Returns the code of the error, if there is one. */
   async move(partition: number, path: string, name = topic): Promise<number | undefined> {
-    const moving = this.client.admin().alterReplicaLogDirs([{ topic: name, partition, brokerId: 1, path }]);
+    const moving = this.client
+      .admin()
+      .alterReplicaLogDirs([{ topic: name, partition, brokerId: 1, path }])
+      .settled();
     return (await this.cluster.sim.complete(moving))[0]?.error?.code;
   }
 

@@ -228,7 +228,7 @@ describe.each([
     await operator.send('stamped', 'a');
     await cluster.sim.runFor(5_000);
     expect
-      .soft(await operator.admin((admin) => admin.describeProducers([{ ...partition, topic: 'stamped' }])))
+      .soft(await operator.admin((admin) => admin.describeProducers([{ ...partition, topic: 'stamped' }]).settled()))
       .toMatchObject([{ producers: [{}] }]);
     await cluster.sim.complete(cluster.closeBroker(1));
     await cluster.sim.runFor(5_000);
@@ -335,7 +335,10 @@ test('a deletion that a truncation has overtaken spares the new records at its o
   const round = Promise.withResolvers<void>();
   const wait = vi.spyOn(RemovalDelay.prototype, 'wait').mockReturnValueOnce(round.promise);
   onTestFinished(() => wait.mockRestore());
-  const deletion = client.admin().deleteRecords([{ topic: 't', partition: 0, beforeOffset: 5n }], { timeoutMs: 1_000 });
+  const deletion = client
+    .admin()
+    .deleteRecords([{ topic: 't', partition: 0, beforeOffset: 5n }], { timeoutMs: 1_000 })
+    .settled();
   await cluster.sim.complete(Promise.allSettled([deletion]));
   expect(wait.mock.calls[0]?.[0] === cluster.logOf(1, 't')).toBe(true);
   cluster.crashBroker(2);

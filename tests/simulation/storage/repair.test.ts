@@ -157,6 +157,7 @@ describe('with a single replica', () => {
       void operator.client
         .admin()
         .electLeaders('unclean')
+        .settled()
         .catch(() => {});
       await cluster.sim.runUntil(() => disk.files().has('/data/t-0/repair.cleaned'));
       await cluster.sim.runFor(delayMs);
@@ -164,7 +165,7 @@ describe('with a single replica', () => {
       cluster.losePowerOfBroker(1);
       await cluster.restartBroker(1);
       await cluster.sim.runFor(1_000);
-      await operator.admin((admin) => admin.electLeaders('unclean'));
+      await operator.admin((admin) => admin.electLeaders('unclean').settled());
       await operator.send('t', '15');
       expect(await readCommitted(operator), `${delayMs} ms`).toEqual(allExcept([7]));
     }
@@ -176,7 +177,7 @@ describe('with a single replica', () => {
     await cluster.sim.runFor(500);
     await cluster.sim.complete(Promise.allSettled([cluster.logOf(1, 't')?.read(7, 1, 15)]));
     await cluster.sim.runFor(500);
-    const election = operator.client.admin().electLeaders('unclean');
+    const election = operator.client.admin().electLeaders('unclean').settled();
     await cluster.sim.runUntil(() => disk.files().has('/data/t-0/repair.cleaned'));
     lose(6)(disk);
     await cluster.sim.complete(Promise.resolve(election));
@@ -192,12 +193,12 @@ describe('with a single replica', () => {
     await cluster.sim.runFor(500);
     await cluster.sim.complete(Promise.allSettled([cluster.logOf(1, 't')?.read(7, 1, 15)]));
     await cluster.sim.runFor(500);
-    void Promise.allSettled([operator.client.admin().electLeaders('unclean')]);
+    void Promise.allSettled([operator.client.admin().electLeaders('unclean').settled()]);
     await cluster.sim.runUntil(() => !disk.files().has('/data/t-0/00000000000000000006.log'));
     cluster.crashBroker(1);
     await cluster.restartBroker(1);
     await cluster.sim.runFor(1_000);
-    await operator.admin((admin) => admin.electLeaders('unclean'));
+    await operator.admin((admin) => admin.electLeaders('unclean').settled());
     await operator.send('t', '15');
     expect(await readCommitted(operator)).toEqual(allExcept([7]));
   });

@@ -37,7 +37,7 @@ async function written(seed: string, brokers: number) {
   await sim.complete(Promise.all(sent));
   await sim.complete(producer.close());
   const admin = client.admin();
-  const [outcome] = await sim.complete(admin.deleteRecords([{ topic, partition: 0, beforeOffset: deleted }]));
+  const [outcome] = await sim.complete(admin.deleteRecords([{ topic, partition: 0, beforeOffset: deleted }]).settled());
   expect(outcome?.error).toBeUndefined();
   const earliest = async (): Promise<bigint | undefined> => {
     const [found] = await sim.complete(admin.listOffsets([{ topic, partition: 0, spec: 'earliest' }]));
@@ -47,7 +47,7 @@ async function written(seed: string, brokers: number) {
   const lead = async (id: number): Promise<void> => {
     while (cluster.leaderOf(topic, 0) !== id) {
       await sim.runFor(1_000);
-      await sim.complete(admin.electLeaders('preferred', [{ topic, partition: 0 }]));
+      await sim.complete(admin.electLeaders('preferred', [{ topic, partition: 0 }]).settled());
     }
   };
   return { cluster, earliest, lead };

@@ -68,7 +68,9 @@ export class AccessRace {
     const admin = this.#client.admin(timeouts);
     await this.#until(async () => {
       const configs = { 'min.insync.replicas': 2 };
-      const [made] = await admin.createTopics([{ name: guardedTopic, partitions: 1, replicationFactor: 3, configs }]);
+      const [made] = await admin
+        .createTopics([{ name: guardedTopic, partitions: 1, replicationFactor: 3, configs }])
+        .settled();
       return made?.error === undefined || made.error.code === errorCodes.TOPIC_ALREADY_EXISTS;
     });
     await this.#until(() => create(admin, allow));
@@ -203,12 +205,12 @@ export class AccessRace {
 }
 
 async function create(admin: Admin, acl: NewAcl): Promise<boolean> {
-  const [created] = await admin.createAcls([acl]);
+  const [created] = await admin.createAcls([acl]).settled();
   return created?.error === undefined;
 }
 
 async function remove(admin: Admin, { pattern, entry }: NewAcl): Promise<boolean> {
   const filter: AclBindingFilter = { pattern, entry };
-  const [deleted] = await admin.deleteAcls([filter]);
+  const [deleted] = await admin.deleteAcls([filter]).settled();
   return deleted?.error === undefined;
 }

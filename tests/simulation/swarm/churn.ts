@@ -46,7 +46,7 @@ export class Churn {
       this.#living = [];
       this.#generation++;
       await this.#until(async () => {
-        const [outcome] = await admin.deleteTopics([churnTopic]);
+        const [outcome] = await admin.deleteTopics([churnTopic]).settled();
         return outcome?.error === undefined || outcome.error.code === 3;
       });
       this.#partitions = 1;
@@ -56,7 +56,7 @@ export class Churn {
 
   addPartition(): void {
     void this.#alone(async (admin) => {
-      await admin.createPartitions([{ topic: churnTopic, count: ++this.#partitions }]);
+      await admin.createPartitions([{ topic: churnTopic, count: ++this.#partitions }]).settled();
     });
   }
 
@@ -93,7 +93,9 @@ export class Churn {
     const admin = this.#client.admin({ 'default.api.timeout.ms': 3_000, 'request.timeout.ms': 1_000 });
     await this.#until(async () => {
       const configs = { ...this.#world.parameters.backup?.topicSettings };
-      const [outcome] = await admin.createTopics([{ name: churnTopic, partitions: 1, replicationFactor: 2, configs }]);
+      const [outcome] = await admin
+        .createTopics([{ name: churnTopic, partitions: 1, replicationFactor: 2, configs }])
+        .settled();
       return outcome?.error === undefined || outcome.error.code === 36;
     });
     await admin.close();

@@ -141,10 +141,13 @@ export class Copiers {
     const configs = { 'min.insync.replicas': 2, ...this.#options.world.parameters.backup?.topicSettings };
     const topic = { name: copiesTopic, partitions, replicationFactor: 3, configs };
     for (;;) {
-      const [made] = await admin.createTopics([topic]).catch((error: unknown) => {
-        if (!(error instanceof KafkaError)) throw error;
-        return [{ error }];
-      });
+      const [made] = await admin
+        .createTopics([topic])
+        .settled()
+        .catch((error: unknown) => {
+          if (!(error instanceof KafkaError)) throw error;
+          return [{ error }];
+        });
       if (made?.error === undefined || made.error.code === topicExists) break;
     }
     await admin.close();

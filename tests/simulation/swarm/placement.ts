@@ -28,7 +28,7 @@ export class Placement {
     const others = shuffled(brokerIds, random).slice(0, count);
     const isCancelled = control.isMoving(topic, partition) && random.chance(0.3);
     const replicas = isCancelled ? null : others;
-    this.#ask((admin) => admin.alterPartitionReassignments([{ topic, partition, replicas }]));
+    this.#ask((admin) => admin.alterPartitionReassignments([{ topic, partition, replicas }]).settled());
     return `${topic}-${partition} ${replicas === null ? 'is not moved' : `to ${replicas}`}`;
   }
 
@@ -48,7 +48,7 @@ export class Placement {
       random,
     );
     const resource = { type: 'topic', name } as const;
-    this.#ask((admin) => admin.incrementalAlterConfigs([{ resource, set: { [key]: String(value) } }]));
+    this.#ask((admin) => admin.incrementalAlterConfigs([{ resource, set: { [key]: String(value) } }]).settled());
     return `${name} ${key}=${value}`;
   }
 
@@ -60,12 +60,12 @@ export class Placement {
     const brokerId = pick(control.replicasOf(topic, partition), random);
     const log = brokers.get(brokerId)?.replicas.partitionById(control.topicIdOf(topic) ?? '', partition)?.log;
     const path = dataDirectories.find((each) => !log?.directory.startsWith(`${each}/`)) as string;
-    this.#ask((admin) => admin.alterReplicaLogDirs([{ topic, partition, brokerId, path }]));
+    this.#ask((admin) => admin.alterReplicaLogDirs([{ topic, partition, brokerId, path }]).settled());
     return `${topic}-${partition} on b${brokerId} to ${path}`;
   }
 
   electPreferred(): void {
-    this.#ask((admin) => admin.electLeaders('preferred'));
+    this.#ask((admin) => admin.electLeaders('preferred').settled());
   }
 
   #ask(what: (admin: Admin) => Promise<unknown>): void {

@@ -67,6 +67,7 @@ export class Table {
     while (this.#isRunning) {
       const [outcome] = await admin
         .createTopics([{ name: topic, partitions: 1, replicationFactor: 3, configs }])
+        .settled()
         .catch(ofKafka);
       if (outcome !== undefined && (outcome.error === undefined || outcome.error.code === 36)) break;
       await sleep(timers, 200);

@@ -71,18 +71,20 @@ export class Workload {
 
   async #createTopic(admin: ReturnType<Client['admin']>, topic: World['parameters']['topics'][number]): Promise<void> {
     for (;;) {
-      const [outcome] = await admin.createTopics([
-        {
-          name: topic.name,
-          partitions: topic.partitions,
-          replicationFactor: topic.replicas,
-          configs: {
-            'min.insync.replicas': topic.minInSync,
-            'flush.before.ack': topic.flushBeforeAck,
-            ...this.#world.parameters.backup?.topicSettings,
+      const [outcome] = await admin
+        .createTopics([
+          {
+            name: topic.name,
+            partitions: topic.partitions,
+            replicationFactor: topic.replicas,
+            configs: {
+              'min.insync.replicas': topic.minInSync,
+              'flush.before.ack': topic.flushBeforeAck,
+              ...this.#world.parameters.backup?.topicSettings,
+            },
           },
-        },
-      ]);
+        ])
+        .settled();
       // An earlier attempt may have created the topic although its response was lost. A new cluster may not have all
       // its brokers yet.
       if (outcome?.error === undefined || outcome.error.code === 36) return;

@@ -63,7 +63,7 @@ async function withDelayedMarker() {
 
 test('a committed transaction whose marker is late is not taken for hanging when the next one has begun', async () => {
   const { stage, sim } = await withDelayedMarker();
-  const open = openTransactions(await sim.complete(stage.admin.describeProducers([{ topic, partition: 0 }])));
+  const open = openTransactions(await sim.complete(stage.admin.describeProducers([{ topic, partition: 0 }]).settled()));
   const ownerOf = await sim.complete(coordinated(stage.admin, open));
   expect(open.map(ownerOf)).toMatchObject([{ transactionalId }]);
 });

@@ -31,7 +31,7 @@ export class TransactionStage {
     await cluster.sim.complete(client.start());
     const stage = new TransactionStage(cluster, client.producer as broker.Producer);
     // The first request for a group creates the offsets topic.
-    await cluster.sim.complete(stage.admin.describeGroups(['any']));
+    await cluster.sim.complete(stage.admin.describeGroups(['any']).settled());
     return stage;
   }
 
@@ -60,7 +60,7 @@ export class TransactionStage {
     await sim.complete(admin.alterPartitionReassignments([{ topic: name, partition: 0, replicas }]).orThrow());
     await sim.runUntil(() => `${cluster.isrOf(name, 0).toSorted()}` === `${replicas.toSorted()}`);
     await sim.runFor(100);
-    await sim.complete(admin.electLeaders('preferred', [{ topic: name, partition: 0 }]));
+    await sim.complete(admin.electLeaders('preferred', [{ topic: name, partition: 0 }]).settled());
     await sim.runUntil(() => cluster.leaderOf(name, 0) === replicas[0]);
     await sim.runFor(100);
   }

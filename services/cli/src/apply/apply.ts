@@ -166,16 +166,22 @@ function stepsOf(admin: Admin, plan: Plan): Step[] {
     }));
   const once = { retryOnQuotaViolation: false };
   const setPasswords: Send<ScramCredentialAlteration> = async (requests, { validateOnly }) => {
-    const outcomes = validateOnly ? [] : await admin.alterUserScramCredentials(requests);
+    const outcomes = validateOnly ? [] : await admin.alterUserScramCredentials(requests).settled();
     return requests.map(({ user }) => outcomes.find((outcome) => outcome.user === user));
   };
   return [
-    ...steps(plan.topics, (requests, options) => admin.createTopics(requests, { ...options, ...once })),
-    ...steps(plan.settings, (requests, options) => admin.incrementalAlterConfigs(requests, options)),
-    ...steps(plan.partitions, (requests, options) => admin.createPartitions(requests, { ...options, ...once })),
+    ...steps(plan.topics, (requests, options) => admin.createTopics(requests, { ...options, ...once }).settled()),
+    ...steps(plan.settings, (requests, options) => admin.incrementalAlterConfigs(requests, options).settled()),
+    ...steps(plan.partitions, (requests, options) =>
+      admin.createPartitions(requests, { ...options, ...once }).settled(),
+    ),
     ...steps(plan.users, setPasswords),
-    ...steps(plan.quotas, (requests, options) => admin.alterClientQuotas(requests, options)),
-    ...steps(plan.acls, async (acls, { validateOnly }) => (validateOnly ? [] : admin.createAcls(acls)), Infinity),
+    ...steps(plan.quotas, (requests, options) => admin.alterClientQuotas(requests, options).settled()),
+    ...steps(
+      plan.acls,
+      async (acls, { validateOnly }) => (validateOnly ? [] : admin.createAcls(acls).settled()),
+      Infinity,
+    ),
     ...steps(plan.ownPasswords, setPasswords),
   ];
 }
@@ -187,6 +193,6 @@ function stepsOf(admin: Admin, plan: Plan): Step[] {
 async function checkAlterPermission(admin: Admin, plan: Plan): Promise<void> {
   const first = plan.users[0] ?? plan.acls[0] ?? plan.ownPasswords[0];
   if (first === undefined) return;
-  const [outcome] = await admin.alterUserScramCredentials([{ user: '', mechanism: 'SCRAM-SHA-512' }]);
+  const [outcome] = await admin.alterUserScramCredentials([{ user: '', mechanism: 'SCRAM-SHA-512' }]).settled();
   if (outcome?.error instanceof AuthorizationError) plan.refuse(first, `${first.text}: ${outcome.error.message}`);
 }

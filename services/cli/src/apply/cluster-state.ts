@@ -30,7 +30,7 @@ export function* batchesOf<T>(items: readonly T[], size: number): Generator<T[]>
 
 /** Omits the internal topics of the brokers. */
 export async function readTopics(admin: Admin): Promise<TopicState[]> {
-  return (await admin.describeTopics()).flatMap((topic) => {
+  return (await admin.describeTopics().settled()).flatMap((topic) => {
     if ('error' in topic) throw topic.error;
     const replicaCounts = topic.partitions.map((one) => one.replicas.length - one.removingReplicas.length);
     const isMoving = topic.partitions.some((one) => one.addingReplicas.length + one.removingReplicas.length > 0);
@@ -43,7 +43,9 @@ export async function* withSettings<T extends { readonly name: string }>(
   topics: readonly T[],
 ): AsyncGenerator<readonly [T, ConfigDescription]> {
   for (const batch of batchesOf(topics, batchSize)) {
-    const described = await admin.describeConfigs(batch.map(({ name }) => ({ type: 'topic' as const, name })));
+    const described = await admin
+      .describeConfigs(batch.map(({ name }) => ({ type: 'topic' as const, name })))
+      .settled();
     for (const topic of batch) {
       const settings = described.find(({ resource }) => resource.name === topic.name);
       if (settings === undefined) throw new Error(`the broker did not describe the topic ${topic.name}`);

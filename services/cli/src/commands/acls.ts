@@ -1,5 +1,5 @@
 import { createInterface } from 'node:readline';
-import { type AccessControlEntry, type AclBinding, type Admin, orThrow, type ResourcePattern } from '@naru/client';
+import type { AccessControlEntry, AclBinding, Admin, ResourcePattern } from '@naru/client';
 import { groupBy } from '@naru/runtime';
 import {
   checkFlags,
@@ -66,7 +66,7 @@ async function add(admin: Admin, selected: readonly Selected[]): Promise<number>
     if (added.length === 0) continue;
     const lines = entryLines(added.map(({ entry }) => entry));
     process.stdout.write(`Adding ACLs for resource \`${patternText(pattern)}\`: \n ${lines}\n\n`);
-    orThrow(await admin.createAcls(added));
+    await admin.createAcls(added).orThrow();
   }
   return 0;
 }
@@ -78,7 +78,7 @@ async function remove(admin: Admin, selected: readonly Selected[], isForced: boo
     for (const { pattern, entries } of selected) {
       if (answers !== undefined && !(await confirms(questionFor(pattern, entries), answers))) continue;
       const filters = entries.length === 0 ? [{ pattern }] : entries.map((entry) => ({ pattern, entry }));
-      orThrow(await admin.deleteAcls(filters));
+      await admin.deleteAcls(filters).orThrow();
     }
   } finally {
     input?.close();

@@ -1,4 +1,4 @@
-import { type Admin, type ClientQuota, type ClientQuotaFilter, orThrow, type QuotaEntity } from '@naru/client';
+import type { Admin, ClientQuota, ClientQuotaFilter, QuotaEntity } from '@naru/client';
 import { configChange } from '../config-change.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
 import { parseFlags, UsageError } from '../flags.ts';
@@ -77,7 +77,7 @@ export async function runForClients(argv: readonly string[]): Promise<number> {
     const admin = client.admin();
     if (values.describe) return describe(admin, named);
     const entity = Object.fromEntries(named.map(({ of, name }) => [of.part, name ?? null])) as QuotaEntity;
-    orThrow(await admin.alterClientQuotas([{ entity, set: limits, remove: remove as never }]));
+    await admin.alterClientQuotas([{ entity, set: limits, remove: remove as never }]).orThrow();
     const { of, name } = named[0] as Named;
     const what = name === null ? `default config for ${of.type} in the cluster` : `config for ${of.flag} ${name}`;
     process.stdout.write(`Completed updating ${what}.\n`);

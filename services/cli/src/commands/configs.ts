@@ -1,9 +1,8 @@
-import {
-  type Admin,
-  type ConfigEntry,
-  type AnyConfigResource as ConfigResource,
-  type AnyConfigSource as ConfigSource,
-  orThrow,
+import type {
+  Admin,
+  ConfigEntry,
+  AnyConfigResource as ConfigResource,
+  AnyConfigSource as ConfigSource,
 } from '@naru/client';
 import { type Command, CommandError } from '../command.ts';
 import { configChange } from '../config-change.ts';
@@ -91,7 +90,7 @@ export const command: Command<typeof flags> = {
       const resource = { type: entity.type, name: entity.name ?? '' };
       if (entity.name === undefined && !entity.isDefault) throw new UsageError(`--alter needs --entity-name`);
       if (resource.type === 'topic') await announceExpiry(admin, resource.name, change);
-      orThrow(await admin.incrementalAlterConfigs([{ resource, ...change }]));
+      await admin.incrementalAlterConfigs([{ resource, ...change }]).orThrow();
       const what = entity.isDefault ? 'default config for brokers in the cluster' : `config for ${titleOf(resource)}`;
       process.stdout.write(`Completed updating ${what}.\n`);
       if (resource.type === 'topic') await warnOfUnusedCompression(admin, [change.set['compression.type']], values);
@@ -165,7 +164,7 @@ function brokerId(flag: string, text: string): string {
 
 async function describe(admin: Admin, entity: Entity, isAll: boolean): Promise<number> {
   const resources = await resourcesOf(admin, entity);
-  for (const { resource, error, entries } of await admin.describeConfigs(resources)) {
+  for (const { resource, error, entries } of await admin.describeConfigs(resources).settled()) {
     if (error !== undefined) throw error;
     const title =
       resource.name === ''

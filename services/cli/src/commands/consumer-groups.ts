@@ -49,7 +49,10 @@ async function perform(admin: Admin, action: Exclude<Action, 'validate-regex'>, 
       case 'describe':
         return await describeAll(admin, groupIds.toSorted(), values);
       case 'delete':
-        return printDeletions('consumer', await admin.deleteGroups(groupIds, { timeoutMs: timeoutOf(values) }));
+        return printDeletions(
+          'consumer',
+          await admin.deleteGroups(groupIds, { timeoutMs: timeoutOf(values) }).settled(),
+        );
       case 'reset-offsets':
         return await resetOffsets(admin, groupIds, values);
       case 'delete-offsets':
@@ -96,7 +99,7 @@ async function deleteOffsets(admin: Admin, groupIds: readonly string[], values: 
   const partitions = await namedPartitions(admin, values.topic);
   let status = 0;
   for (const groupId of groupIds) {
-    const outcomes = await admin.deleteGroupOffsets(groupId, partitions, { timeoutMs: timeoutOf(values) });
+    const outcomes = await admin.deleteGroupOffsets(groupId, partitions, { timeoutMs: timeoutOf(values) }).settled();
     const hasFailed = outcomes.some(({ error }) => error !== undefined);
     process.stdout.write(
       hasFailed

@@ -101,7 +101,7 @@ function rowOf({ topic, partition, offset, diedAt, cause, deliveryCount, hasLett
 }
 
 async function retry(admin: Admin, selection: DeadJobSelection, { group }: Values): Promise<number> {
-  const outcomes = await admin.retryDeadJobs(group, selection);
+  const outcomes = await admin.retryDeadJobs(group, selection).settled();
   const total = outcomes.reduce((sum, { retried }) => sum + retried, 0);
   process.stdout.write(`Returned ${deadJobs(total)} to the queue of the group ${group}.\n`);
   const problems = outcomes.flatMap(({ topic, partition, notDead, error }) => {
@@ -118,7 +118,7 @@ async function retry(admin: Admin, selection: DeadJobSelection, { group }: Value
 /** Without this remark, a list or a retry would seem to cover all jobs that have died. */
 async function remarkOnUnlisted(admin: Admin, group: string, selection: DeadJobSelection): Promise<void> {
   if (selection.offsets !== undefined) return;
-  for (const { topic, partition, counts, unprocessed } of await admin.listShareGroupOffsets(group)) {
+  for (const { topic, partition, counts, unprocessed } of await admin.listShareGroupOffsets(group).settled()) {
     if (topic !== (selection.topic ?? topic) || partition !== (selection.partition ?? partition)) continue;
     const count = (counts?.dead ?? 0) - (unprocessed?.retryable ?? 0);
     if (count <= 0) continue;

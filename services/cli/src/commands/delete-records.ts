@@ -35,7 +35,7 @@ export const command: Command<typeof flags> = {
         targets,
       );
       process.stdout.write('Executing records delete operation\n');
-      const deleted = await client.admin().deleteRecords(targets);
+      const deleted = await client.admin().deleteRecords(targets).settled();
       process.stdout.write('Records delete operation completed:\n');
       for (const one of sortedPartitions(deleted)) {
         process.stdout.write(`partition: ${partitionName(one)}\t${outcomeOf(one)}\n`);

@@ -43,10 +43,13 @@ async function unregister(admin: Admin, id: number): Promise<void> {
   await admin.unregisterBroker(id);
   process.stdout.write(`Broker ${id} is no longer registered.\n`);
   // The broker is unregistered even if this user may not describe the topics.
-  const topics = await admin.describeTopics().catch((error: Error) => {
-    remark(`cannot check whether broker ${id} still has replicas: ${error.message}`);
-    return [];
-  });
+  const topics = await admin
+    .describeTopics()
+    .settled()
+    .catch((error: Error) => {
+      remark(`cannot check whether broker ${id} still has replicas: ${error.message}`);
+      return [];
+    });
   for (const line of remainingReplicas(
     id,
     topics.flatMap((topic) => ('error' in topic ? [] : [topic])),

@@ -79,7 +79,7 @@ async function elect(
   partitions: readonly TopicPartition[] | undefined,
 ): Promise<number> {
   if (type === 'unclean') await announceUncleanElection(admin);
-  const outcomes = await admin.electLeaders(type, partitions);
+  const outcomes = await admin.electLeaders(type, partitions).settled();
   const kind = type.toUpperCase();
   const isNotNeeded = ({ error }: PartitionOutcome): boolean => error instanceof ElectionNotNeededError;
   const elected = outcomes.filter(({ error }) => error === undefined);

@@ -1,4 +1,4 @@
-import { type Admin, orThrow, type ScramCredentialAlteration } from '@naru/client';
+import type { Admin, ScramCredentialAlteration } from '@naru/client';
 import { bootstrapFlags, withClient } from '../connection.ts';
 import { parseFlags, UsageError } from '../flags.ts';
 import { scramText } from '../scram-text.ts';
@@ -38,7 +38,7 @@ export async function runForPasswords(argv: readonly string[]): Promise<number> 
   if (zookeeper !== undefined && servers === undefined && values['delete-config'].length === 0) {
     await addAtCoordinators(zookeeper, values['zk-tls-config-file'], changes);
   } else
-    await withClient(values, {}, async (client) => orThrow(await client.admin().alterUserScramCredentials(changes)));
+    await withClient(values, {}, async (client) => await client.admin().alterUserScramCredentials(changes).orThrow());
   process.stdout.write(`Completed updating config for user ${user}.\n`);
   return 0;
 }

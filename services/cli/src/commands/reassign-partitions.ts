@@ -177,7 +177,10 @@ async function execute(admin: Admin, values: Values): Promise<number> {
   const bytesPerSecond = throttleOf('throttle', values.throttle);
   if (bytesPerSecond !== undefined) await throttleMoves(admin, current, wanted, bytesPerSecond);
   const allowReplicationFactorChange = !values['disallow-replication-factor-change'];
-  throwFailures('reassigning', await admin.alterPartitionReassignments(wanted, { allowReplicationFactorChange }));
+  throwFailures(
+    'reassigning',
+    await admin.alterPartitionReassignments(wanted, { allowReplicationFactorChange }).settled(),
+  );
   process.stdout.write(`Successfully started partition ${plural(wanted)} for ${partitionNames(wanted, ',')}\n`);
   await startMoves(admin, moves, Number(values.timeout));
   return 0;
@@ -214,7 +217,7 @@ async function cancel(admin: Admin, values: Values): Promise<number> {
     return 0;
   }
   const cancellations = ongoing.map(({ topic, partition }) => ({ topic, partition, replicas: null }));
-  throwFailures('cancelling', await admin.alterPartitionReassignments(cancellations));
+  throwFailures('cancelling', await admin.alterPartitionReassignments(cancellations).settled());
   process.stdout.write(`Successfully cancelled partition ${plural(ongoing)} for: ${partitionNames(ongoing, ',')}\n`);
   if (!values['preserve-throttles']) await clearThrottles(admin, topicsOf(ongoing));
   return 0;

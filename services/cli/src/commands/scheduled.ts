@@ -137,7 +137,7 @@ async function change(admin: Admin, call: 'cancelScheduled' | 'sendScheduled', v
     // Named records are not listed first, because that would need Read on the topic.
     for await (const page of values.failed ? pages(admin, values) : [values.id.map((id) => ({ id }))]) {
       const ids = page.map(({ id }) => id);
-      const missed = (await admin[call](topic, ids, { timeoutMs })).filter(({ wasWaiting }) => !wasWaiting);
+      const missed = (await admin[call](topic, ids, { timeoutMs }).settled()).filter(({ wasWaiting }) => !wasWaiting);
       for (const outcome of missed) remark(printable(problemOf(outcome)));
       if (missed.length > 0) status = 1;
       count += ids.length - missed.length;

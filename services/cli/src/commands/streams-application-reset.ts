@@ -1,4 +1,4 @@
-import { type Admin, orThrow } from '@naru/client';
+import type { Admin } from '@naru/client';
 import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
 import { flags as shared } from '../consumer-groups/flags.ts';
@@ -103,7 +103,7 @@ async function reset(admin: Admin, values: Values, scenario: string): Promise<nu
   }
   const committed = await admin.listGroupOffsets(id, { timeoutMs });
   print(`Deleting inferred internal topics [${internal.join(', ')}]`);
-  if (!isDryRun && internal.length > 0) orThrow(await admin.deleteTopics(internal, { timeoutMs }));
+  if (!isDryRun && internal.length > 0) await admin.deleteTopics(internal, { timeoutMs }).orThrow();
   const kept = [...new Set(committed.map(({ topic }) => topic))].filter(
     (topic) => candidates.includes(topic) && !internal.includes(topic),
   );
@@ -145,7 +145,7 @@ async function internalTopics(
 
 /** Returns false if the group still has members because this is a dry run. */
 async function ensureStopped(admin: Admin, id: string, values: Values): Promise<boolean> {
-  const [group] = await admin.describeGroups([id], { timeoutMs });
+  const [group] = await admin.describeGroups([id], { timeoutMs }).settled();
   if (group?.error !== undefined && group.state !== 'Dead') throw group.error;
   if (group?.protocolType === 'share') throw new CommandError(`'${id}' is a share group. Use kafka-share-groups.sh.`);
   const members = group?.members.map(({ memberId }) => memberId).join(', ') ?? '';
@@ -156,7 +156,7 @@ async function ensureStopped(admin: Admin, id: string, values: Values): Promise<
         'application first. If they are stopped, --force removes their members.',
     );
   print(`Force deleting all active members in the group: ${id}`);
-  if (!values['dry-run']) orThrow(await admin.removeMembersFromConsumerGroup(id, undefined, { timeoutMs }));
+  if (!values['dry-run']) await admin.removeMembersFromConsumerGroup(id, undefined, { timeoutMs }).orThrow();
   return !values['dry-run'];
 }
 
@@ -178,7 +178,7 @@ async function moveOffsets(
   const marked = offsets.flatMap(({ topic, partition, offset }) =>
     offset === undefined ? [] : [{ topic, partition, offset, metadata: resetMetadata }],
   );
-  if (marked.length > 0) orThrow(await admin.alterGroupOffsets(id, marked, { timeoutMs }));
+  if (marked.length > 0) await admin.alterGroupOffsets(id, marked, { timeoutMs }).orThrow();
 }
 
 function listOf(given: readonly string[]): string[] {

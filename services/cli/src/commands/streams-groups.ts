@@ -1,4 +1,4 @@
-import { type Admin, orThrow, type StreamsGroupDescription, type StreamsGroupTasks } from '@naru/client';
+import type { Admin, StreamsGroupDescription, StreamsGroupTasks } from '@naru/client';
 import { groupBy } from '@naru/runtime';
 import type { Command } from '../command.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
@@ -57,7 +57,7 @@ async function list(admin: Admin, values: Values): Promise<number> {
     return 0;
   }
   // Only a description has the state NotReady.
-  const groups = await admin.describeStreamsGroups(ids, { timeoutMs: timeoutOf(values) });
+  const groups = await admin.describeStreamsGroups(ids, { timeoutMs: timeoutOf(values) }).settled();
   const rows = groups.map(({ groupId, state, error }) => [groupId, error === undefined ? state : error.message]);
   print(['GROUP', 'STATE'], rows);
   return 0;
@@ -66,7 +66,7 @@ async function list(admin: Admin, values: Values): Promise<number> {
 async function describe(admin: Admin, values: Values): Promise<number> {
   const options = { timeoutMs: timeoutOf(values) };
   const ids = values['all-groups'] ? (await listed(admin, values)).map(({ groupId }) => groupId) : values.group;
-  const groups = await admin.describeStreamsGroups(ids, options);
+  const groups = await admin.describeStreamsGroups(ids, options).settled();
   for (const group of groups) {
     const { groupId, error, state } = group;
     if (state === 'Empty') process.stderr.write(`\nStreams group '${groupId}' has no active members.\n`);
@@ -77,7 +77,8 @@ async function describe(admin: Admin, values: Values): Promise<number> {
     else if (values.members) printMembers(group, values.verbose);
     else if (values.state !== undefined) printState(group, values.verbose);
     else
-      for (const one of orThrow(await admin.describeGroups([groupId], options))) await printOffsets(admin, one, values);
+      for (const one of await admin.describeGroups([groupId], options).orThrow())
+        await printOffsets(admin, one, values);
   }
   return groups.some(({ error }) => error !== undefined) ? 1 : 0;
 }

@@ -8,10 +8,12 @@ test('--describe leaves out topics that are deleted while it runs, unless they w
   const error = new UnknownTopicOrPartitionError('it does not exist');
   const admin = {
     listTopics: async () => ['early', 'late', 'kept'].map((name) => ({ name })),
-    describeTopics: async (names: string[]) =>
-      names.map((name) => (name === 'early' ? { name, error } : { name, partitions: [] })),
-    describeConfigs: async (topics: { name: string }[]) =>
-      topics.map(({ name }) => ({ entries: [], ...(name === 'late' && { error }) })),
+    describeTopics: (names: string[]) => ({
+      settled: async () => names.map((name) => (name === 'early' ? { name, error } : { name, partitions: [] })),
+    }),
+    describeConfigs: (topics: { name: string }[]) => ({
+      settled: async () => topics.map(({ name }) => ({ entries: [], ...(name === 'late' && { error }) })),
+    }),
   };
   vi.spyOn(Client.prototype, 'admin').mockReturnValue(admin as never);
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);

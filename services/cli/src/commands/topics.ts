@@ -154,13 +154,15 @@ async function create(admin: Admin, values: Values): Promise<number> {
       : { replicationFactor: wholeNumber('replication-factor', values['replication-factor'], 1, 32_767) }),
   };
   const configs = keyValues('config', values.config);
-  const outcomes = await admin.createTopics([
-    {
-      name,
-      configs,
-      ...(assignments === undefined ? counts : { assignments: parseAssignments(assignments) }),
-    },
-  ]);
+  const outcomes = await admin
+    .createTopics([
+      {
+        name,
+        configs,
+        ...(assignments === undefined ? counts : { assignments: parseAssignments(assignments) }),
+      },
+    ])
+    .settled();
   orThrow(outcomes);
   process.stdout.write(`Created topic ${name}.\n`);
   await warnOfUnusedCompression(admin, [configs['compression.type']], values);
@@ -177,7 +179,7 @@ function parseAssignments(text: string): number[][] {
 async function remove(admin: Admin, values: Values): Promise<number> {
   const names = await matchingTopics(admin, values, requireTopic(values, '--delete'));
   await announceDeletion(admin, names);
-  if (names.length > 0) orThrow(await admin.deleteTopics(names));
+  if (names.length > 0) await admin.deleteTopics(names).orThrow();
   return 0;
 }
 
@@ -207,7 +209,7 @@ async function alter(admin: Admin, values: Values): Promise<number> {
   const count = values.partitions === undefined ? undefined : wholeNumber('partitions', values.partitions, 1);
   const names = await matchingTopics(admin, values, requireTopic(values, '--alter'));
   for (const name of changesSettings ? names : []) {
-    orThrow(await admin.incrementalAlterConfigs([{ resource: { type: 'topic', name }, ...change }]));
+    await admin.incrementalAlterConfigs([{ resource: { type: 'topic', name }, ...change }]).orThrow();
     process.stdout.write(`Updated config for topic ${name}.\n`);
   }
   await warnOfUnusedCompression(admin, [change.set['compression.type']], values);
@@ -220,7 +222,7 @@ async function alter(admin: Admin, values: Values): Promise<number> {
       : (await describeTopics(admin, names)).map(({ name, partitions }) => {
           return { topic: name, count, assignments: parseAssignments(text).slice(partitions.length) };
         });
-  orThrow(await admin.createPartitions(topics));
+  await admin.createPartitions(topics).orThrow();
   return 0;
 }
 
@@ -231,11 +233,13 @@ async function describe(admin: Admin, values: Values): Promise<number> {
   const isAll = values.topic === undefined && values['topic-id'] === undefined;
   const exists = ({ error }: { readonly error?: Error | undefined }): boolean =>
     !(isAll && error instanceof UnknownTopicOrPartitionError);
-  const topics = (await admin.describeTopics(names)).flatMap((topic) => {
+  const topics = (await admin.describeTopics(names).settled()).flatMap((topic) => {
     if ('error' in topic && exists(topic)) throw topic.error;
     return 'error' in topic || (values['exclude-internal'] && topic.internal) ? [] : [topic];
   });
-  const configs = await admin.describeConfigs(topics.map((topic) => ({ type: 'topic' as const, name: topic.name })));
+  const configs = await admin
+    .describeConfigs(topics.map((topic) => ({ type: 'topic' as const, name: topic.name })))
+    .settled();
   orThrow(configs.filter(exists));
   const reports = (
     [

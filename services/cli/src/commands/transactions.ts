@@ -62,7 +62,7 @@ function describe(values: Values) {
 }
 
 async function describeOne(admin: Admin, transactionalId: string) {
-  const [found] = await admin.describeTransactions([transactionalId]);
+  const [found] = await admin.describeTransactions([transactionalId]).settled();
   if (found !== undefined && found.error === undefined) return found;
   throw new CommandError(`transactional id '${transactionalId}': ${found?.error?.message ?? 'no response'}`);
 }

@@ -45,10 +45,12 @@ const flags = {
  * The metadata requests of this client never create topics.
  */
 async function createMissing(admin: Admin, topic: string): Promise<void> {
-  const [described] = await admin.describeTopics([topic]);
+  const [described] = await admin.describeTopics([topic]).settled();
   if (described === undefined || !('error' in described)) return;
   if (!(described.error instanceof UnknownTopicOrPartitionError)) throw described.error;
-  orThrow((await admin.createTopics([{ name: topic }])).filter(({ error }) => !(error instanceof TopicExistsError)));
+  orThrow(
+    (await admin.createTopics([{ name: topic }]).settled()).filter(({ error }) => !(error instanceof TopicExistsError)),
+  );
 }
 
 export const command: Command<typeof flags> = {

@@ -16,7 +16,7 @@ const assignmentColumnMin = 20;
 export async function describeAll(admin: Admin, groupIds: readonly string[], values: Values): Promise<number> {
   const timeoutMs = timeoutOf(values);
   let status = 0;
-  for (const group of await admin.describeGroups(groupIds, { timeoutMs })) {
+  for (const group of await admin.describeGroups(groupIds, { timeoutMs }).settled()) {
     if (group.error !== undefined && group.state !== 'Dead') throw group.error;
     const exists = !refusesShare(group) && printStateNotice(group);
     if (!exists) status = 1;
@@ -102,7 +102,7 @@ async function logBounds(
   rows: readonly TopicPartition[],
   timeoutMs: number,
 ): Promise<Record<'starts' | 'ends', ReadonlyMap<string, bigint | undefined>>> {
-  const described = await admin.describeTopics([...new Set(rows.map(({ topic }) => topic))], { timeoutMs });
+  const described = await admin.describeTopics([...new Set(rows.map(({ topic }) => topic))], { timeoutMs }).settled();
   const withLeader = new Set<string>();
   for (const topic of described) {
     if ('error' in topic) continue;

@@ -1,11 +1,4 @@
-import {
-  type Admin,
-  type GroupOffset,
-  type ListedOffset,
-  type OffsetSpec,
-  orThrow,
-  type TopicPartition,
-} from '@naru/client';
+import type { Admin, GroupOffset, ListedOffset, OffsetSpec, TopicPartition } from '@naru/client';
 import { CommandError } from '../command.ts';
 import { describeTopics } from '../connection.ts';
 import { UsageError, wholeNumber } from '../flags.ts';
@@ -42,7 +35,7 @@ export async function resetOffsets(admin: Admin, groupIds: readonly string[], va
   const timeoutMs = timeoutOf(values);
   const table: [group: string, offset: NewOffset][] = [];
   let status = 0;
-  for (const group of await admin.describeGroups(groupIds, { timeoutMs })) {
+  for (const group of await admin.describeGroups(groupIds, { timeoutMs }).settled()) {
     if (group.error !== undefined && group.state !== 'Dead') throw group.error;
     if (refusesShare(group)) {
       status = 1;
@@ -57,7 +50,7 @@ export async function resetOffsets(admin: Admin, groupIds: readonly string[], va
     const offsets = await newOffsets(admin, group.groupId, scenario, values, () =>
       admin.listGroupOffsets(group.groupId, { timeoutMs }),
     );
-    if (values.execute) orThrow(await admin.alterGroupOffsets(group.groupId, offsets, { timeoutMs }));
+    if (values.execute) await admin.alterGroupOffsets(group.groupId, offsets, { timeoutMs }).orThrow();
     table.push(...offsets.map((offset): [string, NewOffset] => [group.groupId, offset]));
   }
   if (values.export) exportOffsets(table, values.group.length !== 1);

@@ -102,7 +102,10 @@ export async function viewBroker(
   const answeredBy = response instanceof Error ? undefined : response[0]?.node;
   if (answeredBy !== undefined && answeredBy !== `broker ${broker.id}`)
     return { ...broker, unreachable: undefined, answeredBy, reports: [] };
-  const described = await admin.describeConfigs([{ type: 'broker', name: String(broker.id) }]).catch(kafkaError);
+  const described = await admin
+    .describeConfigs([{ type: 'broker', name: String(broker.id) }])
+    .settled()
+    .catch(kafkaError);
   const entries = described instanceof Error ? [] : described[0]?.entries;
   const setting = (name: string): string => entries?.find((entry) => entry.name === name)?.value ?? '';
   const coordinators = setting('coordinator.connect')
@@ -129,11 +132,11 @@ export function isLoopback(address: string): boolean {
 }
 
 async function viewTopics(admin: Admin): Promise<TopicView[]> {
-  const described = (await admin.describeTopics()).flatMap((topic) => ('error' in topic ? [] : [topic]));
+  const described = (await admin.describeTopics().settled()).flatMap((topic) => ('error' in topic ? [] : [topic]));
   const views: TopicView[] = [];
   for (let start = 0; start < described.length; start += topicsPerRequest) {
     const topics = described.slice(start, start + topicsPerRequest);
-    const configs = await admin.describeConfigs(topics.map(({ name }) => ({ type: 'topic', name })));
+    const configs = await admin.describeConfigs(topics.map(({ name }) => ({ type: 'topic', name }))).settled();
     for (const [i, topic] of topics.entries()) {
       const setting = (wanted: string) => configs[i]?.entries.find(({ name }) => name === wanted)?.value;
       const value = setting('min.insync.replicas');

@@ -43,7 +43,10 @@ export async function announceExpiry(
 ): Promise<void> {
   const key = 'cleanup.policy';
   if (!remove.includes(key) && !String(set[key]).includes('delete')) return;
-  const [described] = await admin.describeConfigs([{ type: 'topic', name }], { timeoutMs }).catch(() => []);
+  const [described] = await admin
+    .describeConfigs([{ type: 'topic', name }], { timeoutMs })
+    .settled()
+    .catch(() => []);
   if (described?.entries.find((entry) => entry.name === key)?.value !== 'compact') return;
   process.stderr.write(
     `Warning: without ${key}=compact, retention deletes even the latest records of ${name}. ` +

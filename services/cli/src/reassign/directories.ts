@@ -77,7 +77,7 @@ export function withDirectories(placements: readonly Placement[], paths: readonl
 /** Returns the moves whose replica does not exist yet. Their brokers create it in the requested directory. */
 export async function requestMoves(admin: Admin, moves: readonly DirectoryMove[]): Promise<readonly DirectoryMove[]> {
   if (moves.length === 0) return [];
-  const results = await admin.alterReplicaLogDirs(moves);
+  const results = await admin.alterReplicaLogDirs(moves).settled();
   const failed = results.filter(({ error }) => error !== undefined && !(error instanceof ReplicaNotAvailableError));
   if (failed.length === 0) return moves.filter((_, index) => results[index]?.error !== undefined);
   const lines = failed.map((result) => `${nameOf(result)}: ${result.error?.message}`);

@@ -19,7 +19,7 @@ const settleMs = 60_000;
 const retryMs = 250;
 
 export async function allPartitions(admin: Admin): Promise<Partition[]> {
-  const topics = (await admin.describeTopics()).flatMap((topic) => ('error' in topic ? [] : [topic]));
+  const topics = (await admin.describeTopics().settled()).flatMap((topic) => ('error' in topic ? [] : [topic]));
   return sortedPartitions(
     topics.flatMap(({ name, partitions }) => partitions.map((each) => ({ ...each, topic: name }))),
   );
@@ -120,7 +120,7 @@ async function elect(admin: Admin, partitions: readonly TopicPartition[]): Promi
   if (partitions.length === 0) return;
   const names = partitions.map(({ topic, partition }) => ({ topic, partition }));
   for (const endMs = performance.now() + settleMs; ; await sleep(retryMs)) {
-    const outcomes = await admin.electLeaders('unclean', names);
+    const outcomes = await admin.electLeaders('unclean', names).settled();
     const failed = outcomes.filter(({ error }) => error !== undefined && !(error instanceof ElectionNotNeededError));
     const pending = failed.length > 0 ? failed : await admin.listPartitionReassignments(names);
     if (pending.length === 0) return;

@@ -6,7 +6,7 @@ import type { Placement } from './reassignment-file.ts';
 export async function verify(admin: Admin, wanted: readonly Placement[]): Promise<boolean> {
   const ongoing = new Set((await admin.listPartitionReassignments(wanted)).map(partitionName));
   const names = [...new Set(wanted.map(({ topic }) => topic))];
-  const topics = new Map((await admin.describeTopics(names)).map((topic) => [topic.name, topic]));
+  const topics = new Map((await admin.describeTopics(names).settled()).map((topic) => [topic.name, topic]));
   const lines = sortedPartitions(wanted).map((placement) => {
     const topic = topics.get(placement.topic);
     const found = topic === undefined || 'error' in topic ? undefined : topic;

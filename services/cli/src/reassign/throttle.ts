@@ -79,7 +79,7 @@ function brokerAlterations(
  */
 export async function clearThrottles(admin: Admin, topics: readonly string[]): Promise<void> {
   if ((await admin.listPartitionReassignments()).length > 0) return;
-  const described = await admin.describeConfigs(topics.map((name) => ({ type: 'topic', name })));
+  const described = await admin.describeConfigs(topics.map((name) => ({ type: 'topic', name }))).settled();
   const throttled = described.filter(({ entries }) =>
     entries.some(({ name, isDefault }) => lists.some((list) => list === name) && !isDefault),
   );
@@ -108,7 +108,7 @@ export async function clearDirectoryThrottles(admin: Admin, wanted: readonly Pla
   const idle = [...(await admin.describeLogDirs())].flatMap(([id, directories]) =>
     named.has(id) && !directories.some(({ replicas }) => replicas.some(({ isFuture }) => isFuture)) ? id : [],
   );
-  const described = await admin.describeConfigs(idle.map((id) => ({ type: 'broker', name: String(id) })));
+  const described = await admin.describeConfigs(idle.map((id) => ({ type: 'broker', name: String(id) }))).settled();
   const throttled = described
     .filter(({ entries }) => entries.some(({ name, source }) => name === directoryRate && source === 'dynamic-broker'))
     .map(({ resource }) => Number(resource.name));

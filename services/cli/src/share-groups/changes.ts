@@ -13,7 +13,7 @@ export async function resetOffsets(admin: Admin, groupId: string, values: Values
   const scenario = scenarioOf(flags, values);
   if (values.execute === values['dry-run']) throw new UsageError('--reset-offsets needs either --dry-run or --execute');
   const options = { timeoutMs: timeoutOf(values) };
-  const [group] = (await admin.describeGroups([groupId], options)) as [GroupDescription];
+  const [group] = (await admin.describeGroups([groupId], options).settled()) as [GroupDescription];
   const exists = group.error?.code !== errorCodes.GROUP_ID_NOT_FOUND;
   if (exists && group.error !== undefined) throw group.error;
   if (exists && group.protocolType !== 'share') throw new CommandError(`Group '${groupId}' is not a share group.`);
@@ -41,7 +41,9 @@ export async function deleteOffsets(admin: Admin, groupId: string, values: Value
   if (values.topic.length === 0 || values.topic.some((topic) => topic.includes(':'))) {
     throw new UsageError('--delete-offsets needs --topic, without partitions');
   }
-  const outcomes = await admin.deleteShareGroupOffsets(groupId, values.topic, { timeoutMs: timeoutOf(values) });
+  const outcomes = await admin
+    .deleteShareGroupOffsets(groupId, values.topic, { timeoutMs: timeoutOf(values) })
+    .settled();
   const rows = outcomes.map(({ topic, error }) => [topic, error ? `Error: ${error.message}` : 'Successful']);
   printTable([['TOPIC', 'STATUS'], ...rows], [15, 0]);
   return outcomes.some(({ error }) => error !== undefined) ? 1 : 0;
@@ -50,8 +52,8 @@ export async function deleteOffsets(admin: Admin, groupId: string, values: Value
 /** The brokers delete a group of any type, so the type is checked first. */
 export async function deleteGroups(admin: Admin, groupIds: readonly string[], values: Values): Promise<number> {
   const options = { timeoutMs: timeoutOf(values) };
-  const groups = await admin.describeShareGroups(groupIds, options);
+  const groups = await admin.describeShareGroups(groupIds, options).settled();
   const found = groups.flatMap(({ groupId, error }) => (error ? [] : groupId));
-  const outcomes = await admin.deleteShareGroups(found, options);
+  const outcomes = await admin.deleteShareGroups(found, options).settled();
   return printDeletions('share', [...groups.filter(({ error }) => error), ...outcomes]);
 }

@@ -13,7 +13,7 @@ type Column<Row> = readonly [title: string, width: number, cell: (row: Row) => u
 /** Prints one group after the other. Returns the exit status, which is 1 if anything could not be described. */
 export async function describeAll(admin: Admin, groupIds: readonly string[], values: Values): Promise<number> {
   const problems: string[] = [];
-  for (const group of await admin.describeShareGroups(groupIds, { timeoutMs: timeoutOf(values) })) {
+  for (const group of await admin.describeShareGroups(groupIds, { timeoutMs: timeoutOf(values) }).settled()) {
     const { groupId, error, state } = group;
     if (error !== undefined) problems.push(`Share group '${groupId}' cannot be described: ${error.message}`);
     else if (values.keys !== undefined) problems.push(...(await printKeys(admin, groupId, values)));
@@ -28,7 +28,7 @@ export async function describeAll(admin: Admin, groupIds: readonly string[], val
 
 /** Returns the errors of partitions. */
 async function printOffsets(admin: Admin, groupId: string, values: Values): Promise<string[]> {
-  const offsets = await admin.listShareGroupOffsets(groupId, { timeoutMs: timeoutOf(values) });
+  const offsets = await admin.listShareGroupOffsets(groupId, { timeoutMs: timeoutOf(values) }).settled();
   if (offsets.length === 0) process.stdout.write(`\nShare group '${groupId}' has no offset information.\n`);
   print(groupId, sortedPartitions(offsets), [
     ['TOPIC', 15, ({ topic }) => topic],

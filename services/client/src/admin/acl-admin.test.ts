@@ -46,7 +46,7 @@ async function setUp() {
 
 test('an ACL with defaults allows for a literal name from all hosts, and is described with all fields', async () => {
   const { cluster, requests, admin } = await setUp();
-  expect(await cluster.run(admin.createAcls([short]))).toEqual([{ acl: short, error: undefined }]);
+  expect(await cluster.run(admin.createAcls([short]).settled())).toEqual([{ acl: short, error: undefined }]);
   expect(requests).toEqual([{ acls: [stored], timeoutMs: 4_000 }]);
   expect(await cluster.run(admin.describeAcls())).toEqual([binding]);
   expect(requests[1]).toEqual({ filter: {} });
@@ -114,7 +114,7 @@ test('without an authorizer, describing fails', async () => {
 
 test('a deletion that some brokers have not confirmed has an error and the deleted ACLs', async () => {
   const { cluster, admin } = await setUp();
-  const [outcome] = await cluster.run(admin.deleteAcls([{ entry: { principal: 'User:alice' } }]));
+  const [outcome] = await cluster.run(admin.deleteAcls([{ entry: { principal: 'User:alice' } }]).settled());
   expect(outcome?.error).toBeInstanceOf(TimeoutError);
   expect(outcome).toMatchObject({ acls: [binding], error: { message: later.errorMessage } });
 });

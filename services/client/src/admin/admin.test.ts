@@ -77,7 +77,7 @@ describe('topics', () => {
       { name: 'there' },
       { name: 'wide', assignments: [[1, 2]] },
     ];
-    const outcomes = await cluster.run(admin.createTopics(topics));
+    const outcomes = await cluster.run(admin.createTopics(topics).settled());
     expect(outcomes[0]).toEqual({
       name: 'new',
       error: undefined,
@@ -103,7 +103,7 @@ describe('topics', () => {
     cluster.simulation.at(300, () => {
       cluster.controllerId = 2;
     });
-    const [outcome] = await cluster.run(admin.deleteTopics(['t']));
+    const [outcome] = await cluster.run(admin.deleteTopics(['t']).settled());
     expect(outcome?.error).toBeUndefined();
   });
 
@@ -118,7 +118,7 @@ describe('topics', () => {
     cluster.addTopic('b', 2);
     cluster.addTopic('a', 1);
     expect((await cluster.run(admin.listTopics())).map((topic) => topic.name)).toEqual(['a', 'b']);
-    const [b, missing] = await cluster.run(admin.describeTopics(['b', 'missing']));
+    const [b, missing] = await cluster.run(admin.describeTopics(['b', 'missing']).settled());
     expect(b).toMatchObject({
       name: 'b',
       partitions: [
@@ -163,7 +163,7 @@ test('settings of a broker are requested from that broker; sensitive ones have n
     { type: 'topic', name: 't' },
     { type: 'broker', name: '2' },
   ] as const;
-  const described = await cluster.run(admin.describeConfigs(resources));
+  const described = await cluster.run(admin.describeConfigs(resources).settled());
   expect(described.map((description) => description.resource)).toEqual(resources);
   expect(described[0]?.entries).toMatchObject([
     {

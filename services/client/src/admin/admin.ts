@@ -13,10 +13,8 @@ import { TransactionCalls } from './calls/transaction-calls.ts';
 import { Rebalancer } from './rebalance/rebalancer.ts';
 
 /**
- * The administration client. A call for several topics or resources resolves with one outcome for each of them. Check
- * every `error`, or use `await admin.createTopics(topics).orThrow()` to throw the first error. If a change fails and
- * the application does not check the error, the error is logged. An error that affects the whole call, such as an
- * unreachable cluster or a timeout, is thrown.
+ * The administration client. A call for several topics or resources resolves with one outcome for each of them, and
+ * rejects if any of them failed. `await admin.createTopics(topics).settled()` returns the failed outcomes too.
  */
 export class Admin {
   /** Rebalances the cluster, drains brokers and changes replication factors. */
@@ -56,9 +54,7 @@ export class Admin {
 
   /** Closes the connections. Pending calls fail. */
   async close(): Promise<void> {
-    const { calls, cluster } = partsOf(this);
-    calls.close();
-    await cluster.close();
+    await partsOf(this).cluster.close();
   }
 
   /** Same as `close()`. */

@@ -5,8 +5,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { checkOptions } from '../usage.ts';
 import type { AdminCallOptions } from './admin-options.ts';
 import type { DeclaredCall } from './declared-call.ts';
-import { type MayFail, type Outcomes, outcomesOf } from './outcomes.ts';
-import { UncheckedFailures } from './unchecked-failures.ts';
+import { type Outcomes, outcomesOf } from './outcomes.ts';
 
 /**
  * The time limit of one admin call. Both functions throw a `TypeError` for invalid options, so a call validates its
@@ -24,11 +23,9 @@ type Call<Result> = (limit: TimeLimit) => Promise<Result>;
 /** Applies the options that all admin calls have. */
 export class CallRunner {
   readonly #cluster: Cluster;
-  readonly #unchecked: UncheckedFailures;
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    this.#unchecked = new UncheckedFailures(cluster.runtime, cluster.logger);
   }
 
   /** Runs a call that has a single result. */
@@ -55,21 +52,8 @@ export class CallRunner {
     declared: DeclaredCall,
     options: AdminCallOptions,
     call: Call<Outcome[]>,
-  ): Outcomes<Outcome> {
-    return outcomesOf(() => this.run(declared, options, call));
-  }
-
-  /** Same as `each`, for a call that changes something. Errors that the application does not check are logged. */
-  change<Outcome extends MayFail>(
-    declared: DeclaredCall,
-    options: AdminCallOptions,
-    call: Call<Outcome[]>,
-  ): Outcomes<Outcome> {
-    return outcomesOf(async () => this.#unchecked.watch(declared.name, await this.run(declared, options, call)));
-  }
-
-  close(): void {
-    this.#unchecked.close();
+  ): Outcomes<Outcome, never> {
+    return outcomesOf(declared.name, this.run(declared, options, call));
   }
 
   #limitOf(name: string, options: AdminCallOptions): TimeLimit {

@@ -31,7 +31,7 @@ export async function coordinated(
 ): Promise<(transaction: OpenTransaction) => TransactionDescription | undefined> {
   const producerIds = [...new Set(open.map(({ producer }) => producer.producerId))];
   const listed = producerIds.length === 0 ? [] : await admin.listTransactions({ producerIds });
-  const described = await admin.describeTransactions(listed.map(({ transactionalId }) => transactionalId));
+  const described = await admin.describeTransactions(listed.map(({ transactionalId }) => transactionalId)).settled();
   const known = new Map<string, TransactionDescription>();
   for (const one of described) {
     // A transactional ID that has expired since it was listed has no transaction.

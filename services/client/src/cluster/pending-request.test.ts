@@ -26,7 +26,8 @@ test('a call to a frozen controller is repeated at its successor, with the same 
     cluster
       .client()
       .admin()
-      .createTopics([{ name: 't' }]),
+      .createTopics([{ name: 't' }])
+      .settled(),
     10_000,
   );
   expect(outcome?.error).toBeUndefined();
@@ -43,7 +44,7 @@ test('a slow controller that stays the controller gets the call only once', asyn
       return { topics: [] };
     }),
   ]);
-  expect(await cluster.run(cluster.client().admin().deleteTopics(['t']), 25_000)).toEqual([]);
+  expect(await cluster.run(cluster.client().admin().deleteTopics(['t']).settled(), 25_000)).toEqual([]);
   expect(asked).toBe(1);
 });
 

@@ -93,7 +93,7 @@ export class OffsetsApi {
 
 /** A task that stops during its join leaves a rebalance without members, in which the group cannot be deleted. */
 async function resetGroup(admin: Admin, group: string, committed: readonly TopicPartition[]): Promise<void> {
-  const [described] = await admin.describeGroups([group]);
+  const [described] = await admin.describeGroups([group]).settled();
   const isAbandoned = described?.state === 'PreparingRebalance' && described.members.length === 0;
   await (isAbandoned ? admin.deleteGroupOffsets(group, committed) : admin.deleteGroups([group])).orThrow();
 }

@@ -101,7 +101,7 @@ export class RepairLog {
   /** The offsets mean nothing in a topic that was created again, or in the copy that a mirror has made. */
   async #check(): Promise<void> {
     if (this.#unchecked.length === 0) return;
-    const topics = await this.#admin.describeTopics([...new Set(this.#unchecked.map(({ topic }) => topic))]);
+    const topics = await this.#admin.describeTopics([...new Set(this.#unchecked.map(({ topic }) => topic))]).settled();
     const ids = new Map(topics.map((one) => [one.name, 'topicId' in one ? one.topicId : undefined]));
     for (const repair of this.#unchecked.splice(0)) {
       const topicId = ids.get(repair.topic);

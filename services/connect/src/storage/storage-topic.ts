@@ -30,7 +30,7 @@ export async function ensureStorageTopic(
     throw new ConfigError(key, `the topic ${name} has ${count} partitions: '${key}' needs a topic with one partition`);
   }
   // Without the permission to describe the topic's settings, the check is omitted, as in Kafka Connect.
-  const [described] = await admin.describeConfigs([{ type: 'topic', name }]);
+  const [described] = await admin.describeConfigs([{ type: 'topic', name }]).settled();
   const policy = described?.entries.find((entry) => entry.name === 'cleanup.policy')?.value ?? 'compact';
   if (policy !== 'compact') {
     throw new ConfigError(key, `the topic ${name} of '${key}' would lose entries: set its cleanup.policy to compact`);

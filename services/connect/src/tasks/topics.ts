@@ -5,7 +5,7 @@ import type { TopicOffset } from '../api/record.ts';
 
 /** Returns the number of partitions of a topic, or undefined if the topic does not exist. */
 export async function partitionCount(admin: Admin, name: string): Promise<number | undefined> {
-  const [described] = await admin.describeTopics([name]);
+  const [described] = await admin.describeTopics([name]).settled();
   if (described !== undefined && 'partitions' in described) return described.partitions.length;
   if (described?.error instanceof UnknownTopicOrPartitionError) return undefined;
   throw described?.error;

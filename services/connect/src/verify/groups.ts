@@ -34,7 +34,7 @@ export class GroupComparison {
         continue;
       }
       if (type.toLowerCase() === 'share') {
-        const offsets = await this.#source.listShareGroupOffsets(groupId);
+        const offsets = await this.#source.listShareGroupOffsets(groupId).settled();
         const advice = 'set its position in the copy, and name it in --exclude-groups';
         if (offsets.some(({ topic }) => topics.has(topic)))
           findings.omission(`group ${groupId} is a share group, whose progress is not copied; ${advice}`);

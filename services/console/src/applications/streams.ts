@@ -48,8 +48,8 @@ export async function describeReaders(
     .filter(({ protocolType }) => ['', 'consumer', 'streams', 'share'].includes(protocolType));
   const streamsIds = wanted.filter(({ type }) => type === 'Streams').map(({ groupId }) => groupId);
   const [groups, streamsGroups] = await Promise.all([
-    wanted.length === 0 ? [] : access.admin.describeGroups(wanted.map(({ groupId }) => groupId)),
-    streamsIds.length === 0 ? [] : access.admin.describeStreamsGroups(streamsIds),
+    wanted.length === 0 ? [] : access.admin.describeGroups(wanted.map(({ groupId }) => groupId)).settled(),
+    streamsIds.length === 0 ? [] : access.admin.describeStreamsGroups(streamsIds).settled(),
   ]);
   const described = new Map(streamsGroups.filter(({ error }) => !error).map((one) => [one.groupId, one]));
   const readers: Reader[] = [];

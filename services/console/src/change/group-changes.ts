@@ -69,7 +69,7 @@ async function stoppedGroup(
   id: string,
   { access }: ApiRequest,
 ): Promise<{ exists: boolean; isQueue: boolean; offsets: StoredOffset[] }> {
-  const [group] = (await access.admin.describeGroups([id])) as [GroupDescription];
+  const [group] = (await access.admin.describeGroups([id]).settled()) as [GroupDescription];
   // The members of a share group are hidden from a user who may not describe all of their topics.
   if (group.error !== undefined && isShare(group)) throw group.error;
   const all = await offsetsOf(access.admin, group);

@@ -45,7 +45,7 @@ export const retryDeadJobs: Planner = async (input, request) => {
   user.require('read', 'group', group);
   const chosen = input.has('topic') ? topicIn(input, 'read', request).name : undefined;
   const since = input.has('since') ? input.count('since', dateMsMax) : undefined;
-  const offsets = await access.admin.listShareGroupOffsets(group);
+  const offsets = await access.admin.listShareGroupOffsets(group).settled();
   const dead = offsets.filter(({ topic, unprocessed }) => unprocessed?.retryable && topic === (chosen ?? topic));
   const jobs = since === undefined ? 'all dead jobs' : `the jobs that have died since ${new Date(since).toISOString()}`;
   const readable = dead.filter(({ topic }) => user.may('read', 'topic', topic));

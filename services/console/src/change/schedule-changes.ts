@@ -55,7 +55,7 @@ export const sendFailedScheduled: Planner = async (input, request) => {
     warnings: ids.length === failedMax ? ["More may remain. 'naru scheduled send --failed' sends any number."] : [],
     note: { text: `sent failed scheduled records of ${topic}`, topic },
     apply: async (admin) => {
-      const outcomes = await admin.sendScheduled(topic, ids, patiently);
+      const outcomes = await admin.sendScheduled(topic, ids, patiently).settled();
       const sent = outcomes.filter(({ wasWaiting }) => wasWaiting).length;
       const error = outcomes.find((outcome) => outcome.error)?.error;
       // A partial success is a change, which the audit log must have.

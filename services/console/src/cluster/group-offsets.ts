@@ -22,7 +22,7 @@ export function isShare({ protocolType }: Group): boolean {
 /** Returns the offsets of a group of any type, in the topics that the user may describe. */
 export async function offsetsOf(admin: Admin, group: Group): Promise<StoredOffset[]> {
   if (!isShare(group)) return admin.listGroupOffsets(group.groupId);
-  const found = await admin.listShareGroupOffsets(group.groupId);
+  const found = await admin.listShareGroupOffsets(group.groupId).settled();
   return found.map((share) => ({ topic: share.topic, partition: share.partition, offset: share.startOffset, share }));
 }
 

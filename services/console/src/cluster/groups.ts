@@ -63,7 +63,7 @@ async function describe({ access: { admin } }: ApiRequest, listed: readonly Grou
   if (listed.length === 0) return [];
   const ids = listed.map(({ groupId }) => groupId);
   const [described, committed] = await Promise.all([
-    admin.describeGroups(ids),
+    admin.describeGroups(ids).settled(),
     Promise.all(listed.map((group) => offsetsOf(admin, group))),
   ]);
   return listed.map((group, i) => ({ ...group, members: described[i]?.members ?? [], offsets: committed[i] ?? [] }));
@@ -107,7 +107,7 @@ function totalOf(
 /** The broker returns only the offsets of topics that the user may describe, so the lag covers only those. */
 export async function groupHistory({ view: { history }, access, query }: ApiRequest): Promise<GroupHistory> {
   const id = query.needed('id');
-  const [group] = await access.admin.describeGroups([id]);
+  const [group] = await access.admin.describeGroups([id]).settled();
   const offsets = await offsetsOf(access.admin, group as GroupDescription);
   return { timesMs: history.timesMs, series: { lag: seriesOf(lagHistory(history, id, offsets)) } };
 }
@@ -116,7 +116,7 @@ export async function groupDetail(request: ApiRequest): Promise<GroupDetail> {
   const { view, access, query } = request;
   const { admin } = access;
   const id = query.needed('id');
-  const [group] = await admin.describeGroups([id]);
+  const [group] = await admin.describeGroups([id]).settled();
   if (group?.error instanceof AuthorizationError) throw group.error;
   const committed = await offsetsOf(admin, group as GroupDescription);
   if (group === undefined || group.error !== undefined || (group.state === 'Dead' && committed.length === 0)) {

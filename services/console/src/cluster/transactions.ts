@@ -16,7 +16,7 @@ export async function transactionPage(request: ApiRequest): Promise<TransactionP
   const { items, omittedCount } = await findTransactionalIds(request, search, from + limit);
   const ids = items.slice(from, from + limit);
   // An id with an error has expired since it was listed.
-  const described = (await access.admin.describeTransactions(ids)).filter(({ error }) => error === undefined);
+  const described = (await access.admin.describeTransactions(ids).settled()).filter(({ error }) => error === undefined);
   const transactions = described.map((one) => ({
     id: one.transactionalId,
     state: one.state,
@@ -60,7 +60,7 @@ export class HangingTransactions {
     const ends = await access.admin.listOffsets(queries);
     const stable = await access.admin.listOffsets(queries, { isolationLevel: 'read_committed' });
     const blocked = partitions.filter((_, i) => (stable[i]?.offset ?? 0n) < (ends[i]?.offset ?? 0n));
-    const describe = async () => openTransactions(await access.admin.describeProducers(blocked));
+    const describe = async () => openTransactions(await access.admin.describeProducers(blocked).settled());
     const open = blocked.length === 0 ? [] : await describe();
     if (open.length === 0) return [];
     const states = this.#broker.cluster.topics.get('__transaction_state');

@@ -14,7 +14,7 @@ export async function warnOfMissingOutputs(
     if (node.kind === 'sink' && typeof node.topic === 'string' && !topology.internalTopics.has(node.topic))
       writers.set(node.topic, node.name);
   if (writers.size === 0) return;
-  for (const topic of await admin.describeTopics([...writers.keys()])) {
+  for (const topic of await admin.describeTopics([...writers.keys()]).settled()) {
     if ('partitions' in topic) continue;
     const fields = { operator: writers.get(topic.name), topic: topic.name, err: topic.error };
     logger.warn(fields, 'an output topic of the application was not found');

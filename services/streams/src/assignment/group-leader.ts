@@ -57,7 +57,7 @@ export class GroupLeader {
 
   /** Returns undefined unless the group is stable. */
   async assignedPartitions(): Promise<TopicPartition[] | undefined> {
-    const [group] = await this.#admin.describeGroups([this.#options.applicationId]);
+    const [group] = await this.#admin.describeGroups([this.#options.applicationId]).settled();
     return group?.state === 'Stable' ? group.members.flatMap(({ assignment }) => assignment) : undefined;
   }
 

@@ -68,7 +68,7 @@ function missingTopics(topology: Topology, missing: readonly string[]): Topology
 
 async function create(admin: Admin, topics: readonly NewTopic[], applicationId: string): Promise<void> {
   if (topics.length === 0) return;
-  for (const { error } of await admin.createTopics(topics))
+  for (const { error } of await admin.createTopics(topics).settled())
     if (error !== undefined && !(error instanceof TopicExistsError)) throw error;
   // Another instance may have created the topic first.
   checkPartitions(
@@ -88,7 +88,7 @@ export async function partitionCounts(
   options?: { readonly timeoutMs: number },
 ): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
-  for (const topic of topics.length === 0 ? [] : await admin.describeTopics(topics, options)) {
+  for (const topic of topics.length === 0 ? [] : await admin.describeTopics(topics, options).settled()) {
     if ('partitions' in topic) counts.set(topic.name, topic.partitions.length);
     else if (!(topic.error instanceof UnknownTopicOrPartitionError)) throw topic.error;
   }

@@ -139,7 +139,7 @@ export class InputWatch {
 /** No pattern matches the brokers' internal topics, so these count only if they are `named`. */
 async function allCounts(admin: Admin, named: readonly string[]): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
-  for (const topic of await admin.describeTopics(undefined, limit))
+  for (const topic of await admin.describeTopics(undefined, limit).settled())
     if ('partitions' in topic && (!topic.internal || named.includes(topic.name)))
       counts.set(topic.name, topic.partitions.length);
   return counts;

@@ -31,6 +31,9 @@ export class Purge {
       beforeOffset: offset,
     }));
     this.#processed.clear();
-    this.#admin.deleteRecords(targets).catch(() => {});
+    this.#admin
+      .deleteRecords(targets)
+      .settled()
+      .catch(() => {});
   }
 }

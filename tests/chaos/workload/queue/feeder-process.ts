@@ -77,7 +77,7 @@ class Feeder {
     for (const error of await Promise.all(this.#writers)) if (error) throw error;
     const partitions = this.#partitionsOf(topicsOf(this.#options.shape));
     for (let least = Number.POSITIVE_INFINITY, sinceMs = performance.now(); least > 0; await delay(500)) {
-      const offsets = await this.#admin.listShareGroupOffsets(queueGroup, { partitions });
+      const offsets = await this.#admin.listShareGroupOffsets(queueGroup, { partitions }).settled();
       const lag = offsets.reduce((sum, each) => sum + Number(each.lag ?? Number.NaN), 0);
       if (lag < least) [least, sinceMs] = [lag, performance.now()];
       if (performance.now() - sinceMs < progressTimeoutMs) continue;
@@ -129,8 +129,8 @@ class Feeder {
     const name = jobTopics.recreated;
     await this.#write(name, (writes) => writes === writesBeforeDeletion);
     // A request may take effect although a fault prevents its response.
-    await repeatUntilDone(UnknownTopicOrPartitionError, () => this.#admin.deleteTopics([name]));
-    await repeatUntilDone(TopicExistsError, () => this.#admin.createTopics([this.#newTopic(name)]));
+    await repeatUntilDone(UnknownTopicOrPartitionError, () => this.#admin.deleteTopics([name]).settled());
+    await repeatUntilDone(TopicExistsError, () => this.#admin.createTopics([this.#newTopic(name)]).settled());
     await this.#write(name, (writes) => this.#isStopping && writes > 1);
   }
 

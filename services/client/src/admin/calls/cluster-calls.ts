@@ -113,7 +113,7 @@ export abstract class ClusterCalls {
     options: AdminCallOptions = {},
   ): Outcomes<never> {
     const { calls, configAdmin } = partsOf(this);
-    return calls.change(validates('incrementalAlterConfigs'), options, (limit) =>
+    return calls.each(validates('incrementalAlterConfigs'), options, (limit) =>
       configAdmin.alter(alterations, options, limit),
     ) as Outcomes<never>;
   }

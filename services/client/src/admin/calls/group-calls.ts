@@ -16,7 +16,7 @@ import type {
   MemberToRemove,
   StreamsGroupDescription,
 } from '../group-results.ts';
-import type { Outcomes } from '../outcomes.ts';
+import type { Outcomes, OutcomesWithErrors } from '../outcomes.ts';
 
 /** The calls of `Admin` for groups and their committed offsets. */
 export abstract class GroupCalls {
@@ -32,7 +32,7 @@ export abstract class GroupCalls {
   }
 
   /** Describes groups in the order of the ids. A group that does not exist has an `error`. */
-  describeGroups(groupIds: readonly string[], options: AdminCallOptions = {}): Outcomes<GroupDescription> {
+  describeGroups(groupIds: readonly string[], options: AdminCallOptions = {}): OutcomesWithErrors<GroupDescription> {
     const { calls, groupAdmin } = partsOf(this);
     return calls.each(reads('describeGroups'), options, (limit) => groupAdmin.describe(groupIds, limit));
   }
@@ -44,7 +44,7 @@ export abstract class GroupCalls {
   describeStreamsGroups(
     groupIds: readonly string[],
     options: AdminCallOptions = {},
-  ): Outcomes<StreamsGroupDescription> {
+  ): OutcomesWithErrors<StreamsGroupDescription> {
     const { calls, groupAdmin } = partsOf(this);
     return calls.each(reads('describeStreamsGroups'), options, (limit) => groupAdmin.describeStreams(groupIds, limit));
   }
@@ -71,7 +71,7 @@ export abstract class GroupCalls {
     options: AdminCallOptions = {},
   ): Outcomes<GroupOffsetOutcome> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.change(applies('alterGroupOffsets'), options, (limit) =>
+    return calls.each(applies('alterGroupOffsets'), options, (limit) =>
       groupAdmin.alterOffsets(groupId, offsets, limit),
     );
   }
@@ -86,7 +86,7 @@ export abstract class GroupCalls {
     options: AdminCallOptions = {},
   ): Outcomes<GroupOffsetOutcome> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.change(applies('deleteGroupOffsets'), options, (limit) =>
+    return calls.each(applies('deleteGroupOffsets'), options, (limit) =>
       groupAdmin.deleteOffsets(groupId, partitions, limit),
     );
   }
@@ -112,7 +112,7 @@ export abstract class GroupCalls {
   /** Deletes groups that have no members, and their committed offsets. */
   deleteGroups(groupIds: readonly string[], options: AdminCallOptions = {}): Outcomes<GroupOutcome> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.change(applies('deleteGroups'), options, (limit) => groupAdmin.delete(groupIds, limit));
+    return calls.each(applies('deleteGroups'), options, (limit) => groupAdmin.delete(groupIds, limit));
   }
 
   /**
@@ -124,7 +124,7 @@ export abstract class GroupCalls {
     options: AdminCallOptions = {},
   ): Outcomes<MemberOutcome> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.change(applies('removeMembersFromConsumerGroup'), options, (limit) =>
+    return calls.each(applies('removeMembersFromConsumerGroup'), options, (limit) =>
       groupAdmin.removeMembers(groupId, members, options, limit),
     );
   }
@@ -138,7 +138,10 @@ export abstract class GroupCalls {
   }
 
   /** An alias of `describeGroups`, as in Java's Admin. */
-  describeConsumerGroups(groupIds: readonly string[], options?: AdminCallOptions): Outcomes<GroupDescription> {
+  describeConsumerGroups(
+    groupIds: readonly string[],
+    options?: AdminCallOptions,
+  ): OutcomesWithErrors<GroupDescription> {
     return this.describeGroups(groupIds, options);
   }
 
@@ -155,7 +158,7 @@ export abstract class GroupCalls {
     groupId: string,
     offsets: readonly GroupOffsetChange[],
     options?: AdminCallOptions,
-  ): Outcomes<GroupOffsetOutcome> {
+  ): OutcomesWithErrors<GroupOffsetOutcome> {
     return this.alterGroupOffsets(groupId, offsets, options);
   }
 

@@ -11,7 +11,7 @@ import type {
   ReplicaLogDirResult,
   ReplicaRead,
 } from '../log-results.ts';
-import type { Outcomes } from '../outcomes.ts';
+import type { Outcomes, OutcomesWithErrors } from '../outcomes.ts';
 import type {
   ElectionType,
   OngoingReassignment,
@@ -30,9 +30,9 @@ export abstract class ReplicaCalls {
     type: ElectionType,
     partitions?: readonly TopicPartition[],
     options: AdminCallOptions = {},
-  ): Outcomes<PartitionOutcome> {
+  ): OutcomesWithErrors<PartitionOutcome> {
     const { calls, placementAdmin } = partsOf(this);
-    return calls.change(applies('electLeaders'), options, (limit) => placementAdmin.elect(type, partitions, limit));
+    return calls.each(applies('electLeaders'), options, (limit) => placementAdmin.elect(type, partitions, limit));
   }
 
   /**
@@ -47,7 +47,7 @@ export abstract class ReplicaCalls {
     } = {},
   ): Outcomes<PartitionOutcome> {
     const { calls, placementAdmin } = partsOf(this);
-    return calls.change(applies('alterPartitionReassignments'), options, (limit) =>
+    return calls.each(applies('alterPartitionReassignments'), options, (limit) =>
       placementAdmin.reassign(targets, options, limit),
     );
   }
@@ -67,7 +67,7 @@ export abstract class ReplicaCalls {
    */
   deleteRecords(targets: readonly RecordsToDelete[], options: AdminCallOptions = {}): Outcomes<DeletedRecords> {
     const { calls, logAdmin } = partsOf(this);
-    return calls.change(applies('deleteRecords'), options, (limit) => logAdmin.deleteRecords(targets, limit));
+    return calls.each(applies('deleteRecords'), options, (limit) => logAdmin.deleteRecords(targets, limit));
   }
 
   /** Describes the log directories of brokers, by broker id. Without `brokerIds`, describes all live brokers. */
@@ -88,7 +88,7 @@ export abstract class ReplicaCalls {
     options: AdminCallOptions = {},
   ): Outcomes<ReplicaLogDirResult> {
     const { calls, logAdmin } = partsOf(this);
-    return calls.change(applies('alterReplicaLogDirs'), options, (limit) => logAdmin.alterDirs(replicas, limit));
+    return calls.each(applies('alterReplicaLogDirs'), options, (limit) => logAdmin.alterDirs(replicas, limit));
   }
 
   /**

@@ -80,7 +80,7 @@ function change(
   options: AdminCallOptions,
 ): Outcomes<ScheduledOutcome> {
   const { calls, scheduleChanges } = partsOf(admin);
-  return calls.change(applies(name), options, (limit) => {
+  return calls.each(applies(name), options, (limit) => {
     mustBe(isText(topic) && Array.isArray(ids), `${name} takes a topic and ids: ${name}('reminders', ['reminder-42'])`);
     ids.forEach(checkId);
     const timeoutMs = limit.timeoutMs();

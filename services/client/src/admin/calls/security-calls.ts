@@ -25,13 +25,13 @@ export abstract class SecurityCalls {
   /** Creates ACLs. Creating an ACL that already exists succeeds. */
   createAcls(acls: readonly NewAcl[], options: AdminCallOptions = {}): Outcomes<AclOutcome> {
     const { calls, aclAdmin } = partsOf(this);
-    return calls.change(applies('createAcls'), options, (limit) => aclAdmin.create(acls, limit));
+    return calls.each(applies('createAcls'), options, (limit) => aclAdmin.create(acls, limit));
   }
 
   /** Deletes the ACLs that match the filters. Resolves when no live broker enforces them any longer. */
   deleteAcls(filters: readonly AclBindingFilter[], options: AdminCallOptions = {}): Outcomes<DeletedAcls> {
     const { calls, aclAdmin } = partsOf(this);
-    return calls.change(applies('deleteAcls'), options, (limit) => aclAdmin.delete(filters, limit));
+    return calls.each(applies('deleteAcls'), options, (limit) => aclAdmin.delete(filters, limit));
   }
 
   /**
@@ -49,7 +49,7 @@ export abstract class SecurityCalls {
     options: AdminCallOptions = {},
   ): Outcomes<UserOutcome> {
     const { calls, userAdmin } = partsOf(this);
-    return calls.change(applies('alterUserScramCredentials'), options, (limit) => userAdmin.alter(changes, limit));
+    return calls.each(applies('alterUserScramCredentials'), options, (limit) => userAdmin.alter(changes, limit));
   }
 
   /** Returns the SCRAM mechanisms with which users can authenticate. Without `users`, describes all users. */
@@ -76,7 +76,7 @@ export abstract class SecurityCalls {
     options: AdminCallOptions = {},
   ): Outcomes<ClientQuotaOutcome> {
     const { calls, quotaAdmin } = partsOf(this);
-    return calls.change(validates('alterClientQuotas'), options, (limit) =>
+    return calls.each(validates('alterClientQuotas'), options, (limit) =>
       quotaAdmin.alter(alterations, options, limit),
     );
   }

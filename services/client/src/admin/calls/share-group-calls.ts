@@ -11,12 +11,15 @@ import type {
   ShareGroupOffset,
   ShareTopicOutcome,
 } from '../group-results.ts';
-import type { Outcomes } from '../outcomes.ts';
+import type { Outcomes, OutcomesWithErrors } from '../outcomes.ts';
 
 /** The calls of `Admin` for share groups. `listGroups({ types: ['Share'] })` lists these groups. */
 export abstract class ShareGroupCalls {
   /** Describes share groups in the order of the ids. An id that is not a share group has an `error`. */
-  describeShareGroups(groupIds: readonly string[], options: AdminCallOptions = {}): Outcomes<ShareGroupDescription> {
+  describeShareGroups(
+    groupIds: readonly string[],
+    options: AdminCallOptions = {},
+  ): OutcomesWithErrors<ShareGroupDescription> {
     const { calls, groupAdmin } = partsOf(this);
     return calls.each(reads('describeShareGroups'), options, (limit) => groupAdmin.describeShares(groupIds, limit));
   }
@@ -42,7 +45,7 @@ export abstract class ShareGroupCalls {
     options: AdminCallOptions = {},
   ): Outcomes<GroupOffsetOutcome> {
     const { calls, shareOffsetAdmin } = partsOf(this);
-    return calls.change(applies('alterShareGroupOffsets'), options, (limit) =>
+    return calls.each(applies('alterShareGroupOffsets'), options, (limit) =>
       shareOffsetAdmin.alter(groupId, offsets, limit),
     );
   }
@@ -54,7 +57,7 @@ export abstract class ShareGroupCalls {
     options: AdminCallOptions = {},
   ): Outcomes<ShareTopicOutcome> {
     const { calls, shareOffsetAdmin } = partsOf(this);
-    return calls.change(applies('deleteShareGroupOffsets'), options, (limit) =>
+    return calls.each(applies('deleteShareGroupOffsets'), options, (limit) =>
       shareOffsetAdmin.delete(groupId, topics, limit),
     );
   }
@@ -71,7 +74,7 @@ export abstract class ShareGroupCalls {
    */
   retryDeadJobs(groupId: string, selection: DeadJobSelection = {}): Outcomes<RetriedJobs> {
     const { calls, deadJobAdmin } = partsOf(this);
-    return calls.change(applies('retryDeadJobs'), selection, (limit) => deadJobAdmin.retry(groupId, selection, limit));
+    return calls.each(applies('retryDeadJobs'), selection, (limit) => deadJobAdmin.retry(groupId, selection, limit));
   }
 
   /**
@@ -86,6 +89,6 @@ export abstract class ShareGroupCalls {
   /** An alias of `deleteGroups`, as in Java's Admin. */
   deleteShareGroups(groupIds: readonly string[], options: AdminCallOptions = {}): Outcomes<GroupOutcome> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.change(applies('deleteShareGroups'), options, (limit) => groupAdmin.delete(groupIds, limit));
+    return calls.each(applies('deleteShareGroups'), options, (limit) => groupAdmin.delete(groupIds, limit));
   }
 }

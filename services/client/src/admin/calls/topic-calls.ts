@@ -17,25 +17,25 @@ import type {
   TopicOutcome,
 } from '../admin-results.ts';
 import { applies, reads, validates } from '../declared-call.ts';
-import type { Outcomes } from '../outcomes.ts';
+import type { Outcomes, OutcomesWithErrors } from '../outcomes.ts';
 import { requestTopic } from '../request-topic.ts';
 import { unwritableTopics } from '../unwritable-topics.ts';
 
 /** The calls of `Admin` for topics and their offsets. */
 export abstract class TopicCalls {
   /**
-   * Creates topics. Errors per topic: `TopicExistsError`, `InvalidTopicError`, `InvalidPartitionsError`,
-   * `InvalidReplicationFactorError`, `InvalidConfigError`.
+   * Creates topics. An existing topic is no failure, but its outcome has a `TopicExistsError`. Errors per topic:
+   * `InvalidTopicError`, `InvalidPartitionsError`, `InvalidReplicationFactorError`, `InvalidConfigError`.
    */
-  createTopics(topics: readonly NewTopic[], options: CreateTopicsOptions = {}): Outcomes<TopicOutcome> {
+  createTopics(topics: readonly NewTopic[], options: CreateTopicsOptions = {}): OutcomesWithErrors<TopicOutcome> {
     const { calls, topicAdmin } = partsOf(this);
-    return calls.change(validates('createTopics'), options, (limit) => topicAdmin.create(topics, options, limit));
+    return calls.each(validates('createTopics'), options, (limit) => topicAdmin.create(topics, options, limit));
   }
 
   /** Deletes topics and their records. Errors per topic: `UnknownTopicOrPartitionError`, `TopicAuthorizationError`. */
   deleteTopics(names: readonly string[], options: DeleteTopicsOptions = {}): Outcomes<TopicOutcome> {
     const { calls, topicAdmin } = partsOf(this);
-    return calls.change(applies('deleteTopics'), options, (limit) => topicAdmin.delete(names, options, limit));
+    return calls.each(applies('deleteTopics'), options, (limit) => topicAdmin.delete(names, options, limit));
   }
 
   /**
@@ -44,7 +44,7 @@ export abstract class TopicCalls {
    */
   createPartitions(topics: readonly NewPartitions[], options: TopicChangeOptions = {}): Outcomes<TopicOutcome> {
     const { calls, topicAdmin } = partsOf(this);
-    return calls.change(validates('createPartitions'), options, (limit) =>
+    return calls.each(validates('createPartitions'), options, (limit) =>
       topicAdmin.addPartitions(topics, options, limit),
     );
   }
@@ -71,13 +71,13 @@ export abstract class TopicCalls {
   }
 
   /**
-   * Describes topics in the order of `names`. A topic that cannot be described has an `error`. Without `names`,
+   * Describes topics in the order of `names`. A topic that does not exist has an `error`. Without `names`,
    * describes all topics, including internal topics, sorted by name.
    */
   describeTopics(
     names?: readonly string[],
     options: AdminCallOptions = {},
-  ): Outcomes<TopicDescription | { readonly name: string; readonly error: KafkaError }> {
+  ): OutcomesWithErrors<TopicDescription | { readonly name: string; readonly error: KafkaError }> {
     const { calls, topicAdmin } = partsOf(this);
     return calls.each(reads('describeTopics'), options, (limit) => topicAdmin.describe(names, limit));
   }

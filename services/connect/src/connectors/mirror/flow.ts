@@ -139,7 +139,7 @@ export function clientSettings(properties: Properties, prefix: string): Properti
 
 export async function existingTopics(admin: Admin, names: readonly string[]): Promise<Map<string, TopicDescription>> {
   const topics = new Map<string, TopicDescription>();
-  for (const topic of names.length === 0 ? [] : await admin.describeTopics(names)) {
+  for (const topic of names.length === 0 ? [] : await admin.describeTopics(names).settled()) {
     if ('partitions' in topic) topics.set(topic.name, topic);
     else if (!(topic.error instanceof UnknownTopicOrPartitionError)) throw topic.error;
   }

@@ -122,7 +122,9 @@ export class TopicSync {
   }
 
   async #addPartitions(topic: string, count: number): Promise<void> {
-    const [outcome] = await this.#flow.target.createPartitions([{ topic: this.#flow.targetName(topic), count }]);
+    const [outcome] = await this.#flow.target
+      .createPartitions([{ topic: this.#flow.targetName(topic), count }])
+      .settled();
     if (outcome?.error === undefined) return;
     // Another task may have been faster.
     const copies = await existingTopics(this.#flow.target, [outcome.name]);

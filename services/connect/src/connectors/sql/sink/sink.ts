@@ -263,7 +263,12 @@ class SqlSinkTask implements KeyedTask {
   /** A truncate event is in one partition, and would delete the newer rows of the others. */
   async #checkOrder(topic: string): Promise<void> {
     const admin = this.#context.client.admin();
-    const found = (await admin.describeTopics([topic]).finally(() => admin.close()))[0]!;
+    const found = (
+      await admin
+        .describeTopics([topic])
+        .settled()
+        .finally(() => admin.close())
+    )[0]!;
     if ('error' in found)
       throw new ConnectError(`a truncate event needs the description of ${topic}: ${found.error.message}`);
     const count = found.partitions.length;
