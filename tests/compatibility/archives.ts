@@ -12,7 +12,7 @@ export async function temporaryDirectory(): Promise<TemporaryDirectory> {
   return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
 }
 
-/** The path of a file that was recorded from a release, such as `0.1.0/names.txt`. */
+/** The path of a file that was recorded from a release, such as `0.9.1/names.txt`. */
 export function recorded(file: string): string {
   return join(import.meta.dirname, file);
 }

@@ -4,11 +4,14 @@ import type { Output } from '../harness/processes.ts';
 import { root, run } from '../package/packed.ts';
 
 /** Maps the name by which a program imports an entry point to its declarations. */
-export type Entries = Readonly<Record<string, string>>;
+type Entries = Readonly<Record<string, string>>;
 
 /** The classes whose names end in `Calls` are parts of `Admin`. */
 const classes = /^(?:export )?declare (?:abstract )?class (?:\w+Calls\b|(\w+)).*?^}/gms;
 const privateMembers = /^\s*(?:#private|private .*);$/gm;
+/** A public member of a class with all its lines. */
+const wholeMembers =
+  /^ {4}(?!constructor|private )(?:(?:static|abstract|protected|readonly|get|set) )*(\w+)[?(<:].*\n(?: {4}[ })\]].*\n)*/gm;
 const members = /^ {4}(?!constructor)(?:readonly )?(\w+)(?=[(<:])/gm;
 
 /**
@@ -28,7 +31,7 @@ const compilerOptions = {
 };
 
 /** Returns the public entry points of all packages in the `node_modules` of a folder. */
-export function entriesIn(folder: string): Entries {
+function entriesIn(folder: string): Entries {
   const entries: Record<string, string> = {};
   for (const file of globSync('node_modules/{naru,@naru/*}/package.json', { cwd: folder })) {
     const { name, exports } = JSON.parse(readFileSync(join(folder, file), 'utf8'));
@@ -40,15 +43,20 @@ export function entriesIn(folder: string): Entries {
 
 /**
  * Compiles a program that assigns the exports of the project's packages to their declarations in `FOLDER/released`, and
- * that imports every released type by its name.
+ * that imports the released types by their names. It leaves out the exports and the members of classes whose names are
+ * not promised.
  */
-export function compareDeclarations(project: string, folder: string, entries: Entries): Promise<Output> {
+export function compareDeclarations(project: string, folder: string, promised: readonly string[]): Promise<Output> {
   const released = join(folder, 'released');
+  const entries = Object.entries(entriesIn(released));
+  if (entries.length === 0) throw new Error(`${released} has no packages`);
+  const isPromised = (name: string): boolean => promised.includes(name);
   const releasedClasses = new Map<string, string>();
   const chained = new Set<string>();
   // Private members would make classes nominal. Only the public members must be compatible.
-  copyDeclarations(released, released, (text, name) => {
-    if (name === 'Admin' || text.match(privateMembers))
+  copyDeclarations(released, released, (whole, name) => {
+    const text = whole.replaceAll(wholeMembers, (member, memberName) => (isPromised(memberName) ? member : ''));
+    if (name === 'Admin' || text !== whole || text.match(privateMembers))
       releasedClasses.set(name, `${releasedClasses.get(name) ?? ''}${text}`);
     for (const each of text.match(chainedClasses) ?? []) chained.add(each);
     return text.replaceAll(privateMembers, '').replaceAll(chainedClasses, `import('${folder}/check.js').streams.$&`);
@@ -56,19 +64,25 @@ export function compareDeclarations(project: string, folder: string, entries: En
   copyDeclarations(project, folder, (text, name) =>
     withOptionalAdditions(text, releasedClasses.get(name) ?? text).replaceAll(privateMembers, ''),
   );
-  const statements = Object.entries(entries).flatMap(([name, file], i) => [
+  const statements = entries.flatMap(([name, file], i) => [
     `import * as current${i} from '${name}';`,
     `import * as released${i} from './released/${file.replace(/\.d\.ts$/, '.js')}';`,
     // `naru/streams` is built from the same sources.
     name === '@naru/streams'
-      ? `export const entry${i}: Record<keyof typeof released${i}, unknown> = current${i};`
-      : `export const entry${i}: typeof released${i} = current${i};`,
+      ? `export const entry${i}: Record<keyof Promised<typeof released${i}>, unknown> = current${i};`
+      : `export const entry${i}: Promised<typeof released${i}> = current${i};`,
     ...(name === 'naru/streams' ? [...chained] : []).map(
       (type) => `export const as${type} = <K, V>(it: current${i}.${type}<K, V>): released${i}.${type}<K, V> => it;`,
     ),
-    `export type { ${exportedTypes(join(released, file)).map((type) => `${type} as ${type}_${i}`)} } from '${name}';`,
+    `export type { ${exportedTypes(join(released, file))
+      .filter(isPromised)
+      .map((type) => `${type} as ${type}_${i}`)} } from '${name}';`,
   ]);
-  writeFileSync(join(folder, 'check.ts'), [...statements, "export * as streams from 'naru/streams';"].join('\n'));
+  statements.push(
+    "export * as streams from 'naru/streams';",
+    `type Promised<Entry> = Pick<Entry, keyof Entry & ('${promised.join("' | '")}')>;`,
+  );
+  writeFileSync(join(folder, 'check.ts'), statements.join('\n'));
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['check.ts'] }));
   return run(join(root, 'node_modules/.bin/tsc'), ['-p', '.', '--singleThreaded'], { cwd: folder, timeoutMs: 300_000 });
 }

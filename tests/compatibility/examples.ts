@@ -1,6 +1,6 @@
-// The examples of every release run unchanged. Other tests run today's examples with faults.
-import { glob, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+// The examples of the base release run unchanged. Other tests run today's examples with faults.
+import { glob, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { startCluster } from '@naru/testing';
 import { expect } from 'vitest';
@@ -9,7 +9,7 @@ import { Program } from '../harness/processes.ts';
 import { waitUntil } from '../harness/wait.ts';
 import { root, runOrThrow } from '../package/packed.ts';
 import { extract, recorded } from './archives.ts';
-import { releases } from './releases.ts';
+import { base } from './releases.ts';
 
 interface Expectation {
   readonly flags?: readonly string[];
@@ -47,37 +47,16 @@ const expectations: Readonly<Record<string, Expectation>> = {
 };
 const sharedModules = ['orders.ts', 'settings.ts'];
 
-const versions = Object.keys(releases);
 const count = async (cwd: string, files: string): Promise<number> =>
   (await Array.fromAsync(glob(files, { cwd }))).length;
 
-/** Extracts the examples of all releases into a folder, from which they must be able to import the packages. */
+/** Extracts the examples into a folder, from which they must be able to import the packages. */
 export async function extractExamples(directory: string): Promise<void> {
-  for (const version of versions) {
-    await extract(recorded(`${version}/examples.tar.gz`), join(directory, version));
-    await symlink(join(root, 'proto'), join(directory, version, 'proto'));
-  }
-  await removeRepetitions(directory);
-  expect(await count(directory, '*/examples/*')).toBeGreaterThan(Object.keys(expectations).length);
+  await extract(recorded(`${base.version}/examples.tar.gz`), directory);
+  await symlink(join(root, 'proto'), join(directory, 'proto'));
 }
 
-/** An example runs only once if a later release has changed nothing but comments in it and in the shared modules. */
-async function removeRepetitions(directory: string): Promise<void> {
-  const codeOf = async (file: string): Promise<string> =>
-    (await readFile(file, 'utf8')).replaceAll(/^ *(?:\/\/.*|\/\*\*.*\*\/)\n/gm, '');
-  const seen = new Set<string>();
-  for (const version of versions) {
-    for await (const file of glob(join(directory, version, '{.,services/testing}/examples/*'))) {
-      if (sharedModules.includes(basename(file))) continue;
-      let code = await codeOf(file);
-      for (const name of sharedModules) if (code.includes(`./${name}`)) code += await codeOf(join(file, '..', name));
-      if (seen.has(code)) await rm(file);
-      seen.add(code);
-    }
-  }
-}
-
-export async function checkExamples(directory: string, version: string): Promise<void> {
+export async function checkExamples(directory: string): Promise<void> {
   await using cluster = await startCluster({ brokers: 1 });
   const { bootstrapServers } = cluster;
   await using client = new Client({ bootstrapServers });
@@ -90,9 +69,9 @@ export async function checkExamples(directory: string, version: string): Promise
   );
   await client.producer().sendMany(records);
 
-  const cwd = join(directory, version, 'examples');
+  const cwd = join(directory, 'examples');
   const examples = (await readdir(cwd)).filter((name) => !sharedModules.includes(name));
-  expect(Object.keys(expectations)).toEqual(expect.arrayContaining(examples));
+  expect(examples.sort()).toEqual(Object.keys(expectations));
   for (const name of examples) {
     const { flags = [], result, end } = expectations[name] as Expectation;
     const out = join(cwd, `${name}.out`);
@@ -107,7 +86,7 @@ export async function checkExamples(directory: string, version: string): Promise
 }
 
 export async function checkTestClusterExamples(directory: string): Promise<void> {
-  const [ofNode, ofVitest] = ['*/services/testing/examples/*.mjs', '*/services/testing/examples/*.test.{js,ts}'];
+  const [ofNode, ofVitest] = ['services/testing/examples/*.mjs', 'services/testing/examples/*.test.{js,ts}'];
   const forNode = ['--test', '--test-isolation=none', '--test-reporter=tap', ofNode];
   expect(await runOrThrow(process.execPath, forNode, directory)).toContain(
     `# pass ${await count(directory, ofNode)}\n`,

@@ -6,12 +6,13 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PostgresServer } from '../connect/database/postgres-server.ts';
 import { ifAvailable, Unavailable } from '../harness/installed.ts';
 import { pinnedNode, root, run, runOrThrow } from '../package/packed.ts';
-import { extract, recorded, recordedLines, type TemporaryDirectory, temporaryDirectory } from './archives.ts';
-import { compareDeclarations, type Entries, entriesIn } from './declarations.ts';
+import { extract, recorded, type TemporaryDirectory, temporaryDirectory } from './archives.ts';
+import { promised } from './breaks.ts';
+import { compareDeclarations } from './declarations.ts';
 import { checkExamples, checkTestClusterExamples, extractExamples } from './examples.ts';
 import { installPackages, runProgram } from './packages.ts';
-import { releases } from './releases.ts';
-import { programFlags, type RestoredCluster, restoreCluster } from './restored-cluster.ts';
+import { base } from './releases.ts';
+import { programFlags, restoreCluster } from './restored-cluster.ts';
 import { currentRoutes } from './routes.ts';
 
 let directory: TemporaryDirectory;
@@ -24,49 +25,43 @@ beforeAll(async () => {
 
 afterAll(() => directory?.[Symbol.asyncDispose]());
 
-const entriesOfNaru = (...libraries: string[]): Entries => ({
-  naru: 'dist/client/index.d.ts',
-  'naru/testing': 'dist/testing/index.d.ts',
-  ...Object.fromEntries(libraries.map((name) => [`naru/${name}`, `dist/client/${name}.d.ts`])),
-});
+describe.concurrent('types', { timeout: 400_000 }, () => {
+  /** Compares today's types with those of the base release, in which `changes` rewrites some files first. */
+  async function compare(name: string, changes: Readonly<Record<string, (text: string) => string>> = {}) {
+    const folder = join(directory.path, name);
+    await extract(recorded(`${base.version}/contracts.tar.gz`), join(folder, 'released'));
+    for (const [path, change] of Object.entries(changes)) {
+      const file = join(folder, 'released/node_modules/naru/dist/client/types/services', path);
+      const text = await readFile(file, 'utf8');
+      expect(change(text), path).not.toBe(text);
+      await writeFile(file, change(text));
+    }
+    return compareDeclarations(project, folder, await promised('documented'));
+  }
 
-/** The archives of later releases contain the manifests of their packages. */
-const earlyEntries: Readonly<Record<string, Entries>> = {
-  '0.1.0': {
-    '@naru/client': 'client/types/services/client/src/index.d.ts',
-    '@naru/client/opentelemetry': 'client/types/services/client/src/opentelemetry/index.d.ts',
-    '@naru/testing': 'testing/types/services/testing/src/index.d.ts',
-  },
-  '0.2.0': entriesOfNaru('opentelemetry', 'streams'),
-  '0.3.0': entriesOfNaru('opentelemetry', 'streams', 'connect', 'schema-registry'),
-};
-
-describe.concurrent('types', () => {
-  test.sequential.each(Object.keys(releases))(
-    "today's exports are assignable to the types of release %s",
-    async (version) => {
-      const folder = join(directory.path, version);
-      const released = join(folder, 'released');
-      await extract(recorded(`${version}/${version === '0.1.0' ? 'declarations' : 'contracts'}.tar.gz`), released);
-      const entries = earlyEntries[version] ?? entriesIn(released);
-      expect(entries).not.toEqual({});
-      expect(await compareDeclarations(project, folder, entries)).toMatchObject({ status: 0, stdout: '' });
-    },
-    400_000,
-  );
+  test.sequential("today's exports are assignable to the documented types of the base release", async () => {
+    expect(await compare('base')).toMatchObject({ status: 0, stdout: '' });
+  });
 
   test.sequential('the comparison finds a changed type in a chain of Streams', async () => {
-    const folder = join(directory.path, 'changed');
-    const released = join(folder, 'released');
-    await extract(recorded('0.7.0/contracts.tar.gz'), released);
-    const file = join(released, 'node_modules/naru/dist/client/types/services/streams/src/dsl/streams.d.ts');
-    const changed = (await readFile(file, 'utf8'))
-      .replace('): KStream<K, V | null>', '): KStream<K, V>')
-      .replace('): KTable<Windowed<K>, bigint>', '): KTable<Windowed<K>, number>')
-      .replace('RowAggregators<V, V>', 'RowAggregators<K, V>');
-    await writeFile(file, changed);
-    const { stdout } = await compareDeclarations(project, folder, entriesIn(released));
+    const { stdout } = await compare('changed', {
+      'streams/src/dsl/streams.d.ts': (text) =>
+        text
+          .replace('): KStream<K, V | null>', '): KStream<K, V>')
+          .replace('): KTable<Windowed<K>, bigint>', '): KTable<Windowed<K>, number>')
+          .replace('RowAggregators<V, V>', 'RowAggregators<K, V>'),
+    });
     for (const method of ['toStream', 'count', 'reduce']) expect(stdout).toContain(`'${method}`);
+  });
+
+  test.sequential('the comparison finds a removed export or method, unless it was not documented', async () => {
+    const { stdout } = await compare('removed', {
+      'client/src/index.d.ts': (text) => `${text}\nexport declare const undocumented: 1, StreamsBuilder: 1;`,
+      'streams/src/dsl/streams-builder.d.ts': (text) =>
+        text.replace(/class StreamsBuilder \{\n/, '$&    undocumented(): void;\n    commitSync(): void;\n'),
+    });
+    for (const name of ['StreamsBuilder', 'commitSync']) expect(stdout).toContain(`Property '${name}' is missing`);
+    expect(stdout).not.toContain('undocumented');
   });
 });
 
@@ -74,9 +69,7 @@ describe.concurrent('examples', { timeout: 300_000 }, () => {
   const examples = (): string => join(project, 'examples');
   beforeAll(() => extractExamples(examples()));
 
-  test.sequential.each(Object.keys(releases))('the examples of release %s give their results', (version) =>
-    checkExamples(examples(), version),
-  );
+  test.sequential('the examples of the base release give their results', () => checkExamples(examples()));
 
   test.sequential('the examples of the test cluster pass', () => checkTestClusterExamples(examples()));
 });
@@ -121,7 +114,7 @@ describe.concurrent('programs', () => {
     }
   }, 400_000);
 
-  test.sequential('a program of release 0.3.0 continues with its data; directories, coordinators and routes remain', async () => {
+  test.sequential('a program of release 0.3.0 continues with its data; directories and coordinators remain', async () => {
     const data = join(directory.path, 'data-0.3.0');
     await extract(recorded('0.3.0/data.tar.gz'), data);
     const replicas = async () => (await Array.fromAsync(glob('cluster/*/data*/spread-*', { cwd: data }))).sort();
@@ -134,17 +127,15 @@ describe.concurrent('programs', () => {
     const status = ['coordinator', 'status', '--config', 'cluster/coordinator-3/coordinator.properties'];
     const quorum = await runOrThrow(join(root, 'bin/naru'), status, data);
     expect(quorum.match(/voter +(?:leader|follower)/g), quorum).toHaveLength(3);
-    expect(await missingRoutes('0.3.0', cluster)).toEqual([]);
   }, 400_000);
 
-  test.sequential('a program of release 0.4.0 continues with its jobs and databases after a crash; routes remain', async (context) => {
+  test.sequential('a program of release 0.4.0 continues with its jobs and databases after a crash', async (context) => {
     const server = await ifAvailable(() => PostgresServer.start());
     await using postgres = server instanceof Unavailable ? undefined : server;
     const data = join(directory.path, 'data-0.4.0');
     await extract(recorded('0.4.0/data.tar.gz'), data);
     await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
     await runProgram({ project, version: '0.4.0', mode: 'check', data, cluster, postgres });
-    expect(await missingRoutes('0.4.0', cluster)).toEqual([]);
     if (server instanceof Unavailable) context.skip(`change capture was left out: ${server.message}`);
   }, 900_000);
 
@@ -154,23 +145,30 @@ describe.concurrent('programs', () => {
     ['0.8.0', 'ordered queues'],
     ['0.9.0', 'rotated files, gaps and check'],
   ])(
-    'a program of release %s continues with its %s after a crash; routes remain',
+    'a program of release %s continues with its %s after a crash',
     async (version) => {
       const data = join(directory.path, `data-${version}`);
       await extract(recorded(`${version}/data.tar.gz`), data);
       await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
       await runProgram({ project, version, mode: 'check', data, cluster });
-      expect(await missingRoutes(version, cluster)).toEqual([]);
     },
     400_000,
   );
 
-  test.sequential('a program of release 0.6.0 continues with its schedules, store and merged topic after a crash; routes remain', async () => {
+  test.sequential('a program of release 0.9.1 continues its group, counts, queue and sink with the new defaults; routes remain', async () => {
+    const data = join(directory.path, 'data-0.9.1');
+    await extract(recorded('0.9.1/data.tar.gz'), data);
+    await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
+    const current = await currentRoutes(cluster);
+    expect((await promised('routes')).filter((route) => !current.includes(route))).toEqual([]);
+    await runProgram({ project, version: '0.9.1', mode: 'check', data, cluster });
+  }, 400_000);
+
+  test.sequential('a program of release 0.6.0 continues with its schedules, store and merged topic after a crash', async () => {
     const data = join(directory.path, 'data-0.6.0');
     await extract(recorded('0.6.0/data.tar.gz'), data);
     await using cluster = await restoreCluster(join(data, 'cluster'), programFlags);
     await runProgram({ project, version: '0.6.0', mode: 'check', data, cluster });
-    expect(await missingRoutes('0.6.0', cluster)).toEqual([]);
 
     // The headers of these batches have -1, and their records are a minute apart.
     for (const offset of [0, 15, 333, 599]) {
@@ -180,8 +178,3 @@ describe.concurrent('programs', () => {
     }
   }, 400_000);
 });
-
-async function missingRoutes(version: string, cluster: RestoredCluster): Promise<string[]> {
-  const current = await currentRoutes(cluster);
-  return (await recordedLines(`${version}/routes.txt`)).filter((route) => !current.includes(route));
-}

@@ -9,6 +9,7 @@ import { askControl, successOf } from '../../services/cli/src/local-cluster/cont
 import { PostgresServer } from '../connect/database/postgres-server.ts';
 import { root, runOrThrow } from '../package/packed.ts';
 import { recorded, temporaryDirectory } from './archives.ts';
+import { documentedNames } from './documented.ts';
 import { currentNames } from './names.ts';
 import { installPackages, runProgram } from './packages.ts';
 import { releases } from './releases.ts';
@@ -47,6 +48,8 @@ await archive('contracts', ['--exclude=types-commonjs', '-C', project, ...declar
 const examples = [':(glob)examples/*.ts', 'services/testing/examples'];
 await runOrThrow('git', ['archive', '-o', recorded(`${version}/examples.tar.gz`), commit, ...examples], root);
 writeLines('names', await currentNames());
+const typeFiles = declarations.filter((file) => file.endsWith('.d.ts')).map((file) => join(project, file));
+writeLines('documented', documentedNames(typeFiles));
 
 const data = join(directory.path, 'data');
 const workerFile = join(data, 'cluster/connect/connect.properties');

@@ -9,6 +9,14 @@ export const releases = {
   '0.7.0': { version: '0.7.0', commit: '198ce6ec81c54f1dbbe758cfc777eb6e405044b7', dataFormat: 3 },
   '0.8.0': { version: '0.8.0', commit: '9526c40daadc54f604344264ee00e42b245fa88c', dataFormat: 3 },
   '0.9.0': { version: '0.9.0', commit: '5b691eda5a548043f13e3a15138c98b32ac1ffa0', dataFormat: 3 },
+  '0.9.1': { version: '0.9.1', commit: 'fa3aba98b638330b6de49842825e1aea929e3548', dataFormat: 3 },
 } as const;
 
 export type Release = (typeof releases)[keyof typeof releases];
+
+/** The release whose interfaces the current code keeps, and from which a rolling upgrade must work. */
+export const base: Release = releases['0.9.1'];
+
+export function isBefore(version: string, other: string): boolean {
+  return version.localeCompare(other, 'en', { numeric: true }) < 0;
+}
