@@ -13,7 +13,6 @@ export type Tier =
   | 'connect'
   | 'site'
   | 'end-to-end'
-  | 'comparison'
   | 'connectors'
   | 'slow';
 
@@ -136,7 +135,6 @@ export const rules: readonly (readonly [Tier, readonly Pattern[]])[] = [
   ['slow', slow],
   ['system', system],
   ['simulation', simulation],
-  ['comparison', [/^tests\/compatibility\/comparison\/.*\//]],
   ['compatibility', ['tests/compatibility/']],
   ['connect', connect],
   ['site', ['tests/site/']],

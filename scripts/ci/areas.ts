@@ -19,7 +19,7 @@ const connect = 'services/connect/src';
 export const pageAreas: readonly Area[] = [
   { paths: ['docs/**', '**/*.md'], tests: ['manual/{names,samples}'] },
   { paths: ['README.md'], tests: ['manual/quick-start'] },
-  { paths: ['docs/releases/**', 'CHANGELOG.md'], tests: ['compatibility/comparison/differences'] },
+  { paths: ['docs/releases/**', 'CHANGELOG.md'], tests: ['compatibility/releases'] },
   {
     paths: ['docs/reference/**', 'docs/internals/invariants.md'],
     tests: ['compatibility/interfaces'],
@@ -89,11 +89,7 @@ export const codeAreas: readonly Area[] = [
   },
   {
     paths: [`${broker}/{requests,listeners}/**`, 'packages/kafka-protocol/src/**'],
-    tests: [
-      'simulation/{requests,kafka-wire,access}/*',
-      'processes/request-limits',
-      'compatibility/comparison/cluster/*',
-    ],
+    tests: ['simulation/{requests,kafka-wire,access}/*', 'processes/request-limits'],
     stages: ['seeds', 'conformance'],
   },
   {
@@ -103,21 +99,21 @@ export const codeAreas: readonly Area[] = [
   {
     paths: [`${broker}/{observability,operations}/**`],
     tests: ['simulation/conditions/*', 'processes/{metrics,operations}'],
-    stages: ['compatibility', 'comparison'],
+    stages: ['compatibility'],
   },
   {
     paths: [`${client}/**`],
     tests: ['simulation/{sdk,addresses}/*', 'package/arm64.slow', 'manual/{names,samples}'],
-    stages: ['compatibility', 'comparison', 'docs'],
+    stages: ['compatibility', 'docs'],
   },
   {
     paths: ['services/streams/src/**', 'tests/streams/**'],
-    tests: ['streams/*', 'compatibility/{programs,comparison/{libraries,cluster}/*}'],
+    tests: ['streams/*', 'compatibility/programs'],
     stages: ['docs'],
   },
   {
     paths: [`${connect}/**`, 'services/schema-registry/src/**'],
-    tests: ['connect/formats/*', '*/oracle/*', 'compatibility/{programs,comparison/{connect,cluster}/*}'],
+    tests: ['connect/formats/*', '*/oracle/*', 'compatibility/programs'],
     stages: ['docs'],
   },
   { paths: [`${connect}/!(connectors|converters|data|transforms)/**`], tests: ['connect/{tasks,worker,verify}/*'] },
@@ -128,12 +124,12 @@ export const codeAreas: readonly Area[] = [
   { paths: ['services/schema-registry/src/**', 'tests/schema-registry/**'], tests: ['schema-registry/*'] },
   {
     paths: ['services/console/src/**', `${broker}/console/**`, 'tests/console/**'],
-    tests: ['console/*', 'compatibility/comparison/cluster/*'],
+    tests: ['console/*'],
   },
   {
     paths: ['services/cli/**', 'bin/**'],
     tests: ['processes/*', 'manual/quick-start'],
-    stages: ['compatibility', 'comparison'],
+    stages: ['compatibility'],
   },
   { paths: ['services/cli/src/**/doctor/**'], tests: ['chaos/doctor/*'] },
   { paths: ['examples/**', 'services/testing/**'], tests: ['**/examples', 'package/naru'], stages: ['docs'] },
@@ -145,7 +141,7 @@ export const codeAreas: readonly Area[] = [
   { paths: ['tests/simulation/damage/**'], stages: ['damage'] },
   { paths: ['tests/chaos/**'], stages: ['chaos'] },
   { paths: ['tests/conformance/**'], stages: ['conformance'] },
-  { paths: ['tests/compatibility/**'], stages: ['compatibility', 'comparison'] },
+  { paths: ['tests/compatibility/**'], stages: ['compatibility'] },
   { paths: ['tests/fuzz/**'], tests: ['fuzz/*'] },
   // The static checks and the tests that import these files cover them.
   { paths: ['bench/**', 'scripts/{tidy,generate}/**', 'tests/{connect,processes,manual,package}/**/*.ts'] },

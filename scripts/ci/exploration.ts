@@ -124,13 +124,6 @@ export const searches: readonly Search[] = [
     programs: [...deployChecks, ...deployHosts, ...kubernetes, 'go', 'prometheus-alertmanager'],
   },
   {
-    name: 'comparison',
-    description: 'More generated inputs, compared with earlier releases',
-    command: 'NARU_COMPARISON_SEED={seed} NARU_COMPARISON_SIZE=2 npx vitest run tests/compatibility/comparison',
-    minutes: 30,
-    programs: ['pg_ctlcluster', 'mariadbd'],
-  },
-  {
     name: 'streams',
     description: 'The tests of Streams with more seeds and interruptions',
     // A seed is one case, whereas a round is a whole table of cases.

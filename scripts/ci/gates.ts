@@ -78,7 +78,7 @@ const common: readonly Stage[] = [
     programs: ['kcat', ...java],
   },
   chaos('chaos', 'Real processes with a killed leader, a power failure and killed members of a group', '--short'),
-  { ...tier('compatibility', 'The interfaces, programs and data of every release', 15), runs: 'paired' },
+  { ...tier('compatibility', 'The interfaces of the base release, and the data of every release', 15), runs: 'paired' },
   {
     ...tier('connect', 'Tasks, REST APIs, and the tables that connectors create in PostgreSQL', 12),
     programs: ['pg_ctlcluster'],
@@ -102,7 +102,6 @@ const ofAreas: readonly Stage[] = [
     programs: ['actionlint'],
   },
   tier('end-to-end', 'Commands on real processes, the samples in the manual, and the console in Chromium', 30),
-  tier('comparison', 'Generated inputs, compared with earlier releases', 45),
   {
     name: 'deploy',
     description: 'The deployment tests that need no hosts',

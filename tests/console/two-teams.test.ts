@@ -327,6 +327,12 @@ describe('the console', () => {
     expect((await api.preview('set-user', { user: 'new', password: 'x' })).rows).toEqual([['SCRAM-SHA-512', 'new']]);
   });
 
+  test('lists the storage topics of Connect only among the internal topics', async () => {
+    const total = async (query: string) =>
+      (await as('admin').get<TopicPage>(`topics?search=connect-conf${query}`)).total;
+    expect([await total(''), await total('&internal=true')]).toEqual([0, 1]);
+  });
+
   test('gives a sink that has delivered nothing no lag of 0', async () => {
     await expect
       .poll(async () => (await as('admin').get<GroupPage>('groups?lag=true&search=connect-payroll')).groups, patiently)

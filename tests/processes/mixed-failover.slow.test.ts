@@ -2,9 +2,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { TopicDescription } from '@naru/client';
 import { expect, test } from 'vitest';
-import { isBefore } from '../compatibility/comparison/compare.ts';
 import { isInHistory } from '../compatibility/release-code.ts';
-import { releases } from '../compatibility/releases.ts';
+import { isBefore, releases } from '../compatibility/releases.ts';
 import { createTopic } from '../harness/topics.ts';
 import { startMixedNodes } from './mixed-nodes.ts';
 

@@ -7,9 +7,8 @@ import { BatchBuilder } from '@naru/record';
 import { brokerMethods, createRpc } from '@naru/rpc';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { afterEach, expect, test, vi } from 'vitest';
-import { isBefore } from '../compatibility/comparison/compare.ts';
 import { checkOutRelease, isInHistory } from '../compatibility/release-code.ts';
-import { releases } from '../compatibility/releases.ts';
+import { isBefore, releases } from '../compatibility/releases.ts';
 import { runTool } from '../harness/processes.ts';
 import { HostCluster, hosts } from './host-cluster.ts';
 

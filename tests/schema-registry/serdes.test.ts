@@ -5,7 +5,7 @@ import { Client, serdes } from '@naru/client';
 import { avroSerde, protobufSerde, SchemaError, SchemaRegistryClient } from '@naru/schema-registry';
 import { StreamsBuilder, TopologyTestDriver } from '@naru/streams';
 import { startCluster, type TestCluster } from '@naru/testing';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { freePort } from '../harness/ports.ts';
 import { runTool } from '../harness/processes.ts';
 import { call, record, startRegistry, type TestRegistry } from './harness.ts';
@@ -104,6 +104,19 @@ test('the options select the subject and the schema', async () => {
     'has the type AVRO',
   );
   await expect(named.deserialize(Buffer.from([0, 0, 9, 9, 9]), at('t'))).rejects.toThrow(SchemaError);
+});
+
+test.each([
+  [undefined, 'camelCase', 'stringValue'],
+  ['camelCase', undefined, 'stringValue'],
+  ['snake_case', 'camelCase', 'string_value'],
+] as const)('with wellKnownNames %s and the variable %s, a Value has %s', async (wellKnownNames, variable, field) => {
+  vi.stubEnv('NARU_PROTOBUF_WELL_KNOWN_NAMES', variable);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const schema = 'syntax = "proto3"; import "google/protobuf/struct.proto"; message M { google.protobuf.Value v = 1; }';
+  const serde = protobufSerde(registry, { schema, wellKnownNames });
+  const bytes = Buffer.from(await serde.serialize({ v: { string_value: 'a' } }, at('known')));
+  expect(JSON.stringify(await serde.deserialize(bytes, at('known')))).toBe(`{"v":{"${field}":"a"}}`);
 });
 
 test('the framing has message indexes, GUIDs in headers, and Avro bytes without a length', async () => {

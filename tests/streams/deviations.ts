@@ -18,11 +18,11 @@ const zero = '0{16}';
 const priorZero = new RegExp(`00000008${zero}(fffffffe|00000008[0-9a-f]{16})(?=00000008[0-9a-f]{32}@0 #v)`, 'g');
 
 /**
- * Without a cache, Java and release 0.4.0 send the initial count 0 as the old value of a new row. Returns their records
+ * Without a cache, Java sends the initial count 0 as the old value of a new row. Returns its records
  * as they are without that value.
  */
 export function withoutInitialCounts(topology: string, text: string): string {
-  if (topology === 'count-regroup') return text.replace(/^\S+ 0=.*\n|\d+: 0=\S+; /gm, '');
+  if (topology === 'count-regroup') return text.replace(/^\S+ 0=.*\n/gm, '');
   if (topology === 'windows-regroup')
     return text.replace(new RegExp(`\\|10(0{15}1)${zero}02@`, 'g'), (_, one) => `|${one}01@`);
   return text.replace(priorZero, (_, old) => `ffffffff${old === 'fffffffe' ? 'ffffffff' : old}`);

@@ -1,4 +1,4 @@
-// The warnings and settings for what earlier releases left. `tests/compatibility/comparison/` covers the defaults.
+// The warnings and settings for what earlier releases left.
 import type { Properties, Schema, SinkRecord } from '@naru/connect';
 import pg from 'pg';
 import { beforeEach, describe, expect, it } from 'vitest';

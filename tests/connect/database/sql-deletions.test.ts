@@ -2,7 +2,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { CopyError, FencedError, type KeyedTask } from '../../../services/connect/src/api/keyed-sink.ts';
 import { SqlSink } from '../../../services/connect/src/connectors/sql/sink/sink.ts';
-import { contextOf } from '../../compatibility/comparison/connect/tables.probe.ts';
+import { contextOf } from '../harness/sink-context.ts';
 import { recordOf, serverFor } from '../oracle/values-route.ts';
 import { copySettings } from './copy-settings.ts';
 import { products, type TestDatabase } from './databases.ts';

@@ -2,8 +2,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { FencedError, type KeyedTask } from '../../../services/connect/src/api/keyed-sink.ts';
 import { SqlSink } from '../../../services/connect/src/connectors/sql/sink/sink.ts';
-import { contextOf } from '../../compatibility/comparison/connect/tables.probe.ts';
 import { createTopic } from '../../harness/topics.ts';
+import { contextOf } from '../harness/sink-context.ts';
 import { recordOf } from '../oracle/values-route.ts';
 import { copySettings, testedProducts } from './copy-settings.ts';
 import { Stage } from './stage.ts';

@@ -5,8 +5,8 @@ import { FencedError, type KeyedTask } from '../../../services/connect/src/api/k
 import type { Repair } from '../../../services/connect/src/api/repairs.ts';
 import { PartitionLocks } from '../../../services/connect/src/connectors/sql/sink/partition-locks.ts';
 import { SqlSink } from '../../../services/connect/src/connectors/sql/sink/sink.ts';
-import { contextOf } from '../../compatibility/comparison/connect/tables.probe.ts';
 import { createTopic } from '../../harness/topics.ts';
+import { contextOf } from '../harness/sink-context.ts';
 import { recordOf } from '../oracle/values-route.ts';
 import { copySettings, testedProducts } from './copy-settings.ts';
 import type { TestDatabase } from './databases.ts';

@@ -63,6 +63,11 @@ describe('PostgreSQL', () => {
     ['bit(10)', '0000000101', 'bit(10)'],
     ['varbit', '101', 'varbit'],
     ['bit(1)', '1', 'bit(1)'],
+    ['varbit(12)', '101', 'varbit(12)'],
+    ['timetz', '24:00:00+00', 'timetz'],
+    ['timestamp', '10000-01-01 00:00:00'],
+    ['interval', '01:30:00'],
+    ['bit(10)', '0000000101'],
   ])('copies the %s %s through Avro and Protobuf', async ([type, text, target]) => {
     await fill(type!, text!);
     if (target) await sql(`CREATE TABLE b_0 (id int, v ${target})`);
@@ -132,6 +137,13 @@ describe('PostgreSQL', () => {
     );
     await write([row(7, { n: 8, v: 1, w: 2 }), row(7, { n: 8, v: 2, w: 4 }), row(7, { n: 9, v: 3, w: 6 })], keyed);
     expect([await rows('SELECT * FROM b_0'), route.errors.length]).toEqual([['7,8,2,4'], 1]);
+  });
+
+  it('runs no update for a record that has only its key', async () => {
+    await sql('CREATE TABLE b_0 (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY); INSERT INTO b_0 DEFAULT VALUES');
+    const before = await rows('SELECT id, xmin FROM b_0');
+    await write([row(1, {})], { ...keyed, 'insert.mode': 'update' });
+    expect([await rows('SELECT id, xmin FROM b_0'), route.errors]).toEqual([before, []]);
   });
 
   it('blames the record for invalid input, but not for a missing partition', async () => {

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { FencedError, type KeyedTask } from '../../../services/connect/src/api/keyed-sink.ts';
 import { RedisSink } from '../../../services/connect/src/connectors/redis/redis-sink.ts';
-import { contextOf } from '../../compatibility/comparison/connect/tables.probe.ts';
 import { createTopic } from '../../harness/topics.ts';
 import { type Arrival, checkSink, checkSource, contractTimeoutMs } from '../harness/contract.ts';
+import { contextOf } from '../harness/sink-context.ts';
 import { recordOf } from '../oracle/values-route.ts';
 import { Fixture, patiently, untilError } from './fixture.ts';
 import { RedisServer } from './servers.ts';

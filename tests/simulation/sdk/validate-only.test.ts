@@ -1,12 +1,8 @@
 // Checks what each admin call declares about `validateOnly` against what it does to a cluster.
 import { expect, test } from 'vitest';
-import observe, {
-  callsOf,
-  choicesOf,
-  type Observed,
-} from '../../compatibility/comparison/cluster/admin-calls.probe.ts';
-import { callsWithoutOptions, cases } from '../../compatibility/comparison/cluster/admin-cases.ts';
-import { scenes, startScene } from '../../compatibility/comparison/cluster/admin-scenes.ts';
+import { callerIn, callsOf } from './admin-calls/calls.ts';
+import { type Case, callsWithoutOptions, cases, plan } from './admin-calls/cases.ts';
+import { first, scenes, startScene } from './admin-calls/scenes.ts';
 
 /** As promised in docs/reference/sdk.md. `updateFeatures` is missing because Naru has no feature to change. */
 const validating = /^(createTopics|createPartitions|incrementalAlterConfigs|alterClientQuotas|rebalancer\.\w+)$/;
@@ -16,16 +12,13 @@ test('every call of the admin client has a case', async () => {
   expect(new Set(callsOf(admin).keys())).toEqual(new Set([...Object.keys(cases), ...callsWithoutOptions]));
 });
 
-test.each(Object.keys(scenes))(
+test.each(Object.keys(scenes) as Case['scene'][])(
   'in the scene %s, validateOnly changes nothing, and only changes refuse it',
   async (scene) => {
-    const calls = Object.entries(cases).flatMap(([call, one]) => (one.scene === scene ? call : []));
-    const observed = await observe(
-      calls.flatMap((call) => [['validateOnly=true'], []].map((choices) => ({ protocol: 'naru', call, choices }))),
-    );
-    for (const call of calls) {
-      const applied: Observed = JSON.parse(observed[`naru ${call}`]!);
-      const validated: Observed = JSON.parse(observed[`naru ${call} validateOnly=true`]!);
+    const outcomeOf = callerIn(scene);
+    for (const call of Object.entries(cases).flatMap(([name, one]) => (one.scene === scene ? name : []))) {
+      const validated = await outcomeOf(call, { validateOnly: true });
+      const applied = await outcomeOf(call);
       expect(applied.result, call).not.toBe('TypeError');
       expect(validated.state, call).toBe('unchanged');
       if (applied.state === 'unchanged') expect(validated.result, call).toEqual(applied.result);
@@ -35,9 +28,19 @@ test.each(Object.keys(scenes))(
   },
 );
 
+test('validateOnly: false makes the change', async () => {
+  const outcomeOf = callerIn('queue');
+  const applied = await outcomeOf('retryDeadJobs');
+  expect(applied.state).not.toBe('unchanged');
+  expect(await outcomeOf('retryDeadJobs', { validateOnly: false })).toEqual(applied);
+});
+
 test('the validation of an outdated plan fails', async () => {
-  const call = 'rebalancer.start';
-  const choices = [...choicesOf(call).keys()].filter((label) => /^moves=|^validateOnly=true/.test(label));
-  const [text] = Object.values(await observe([{ protocol: 'naru', call, choices }]));
-  expect(JSON.parse(text!)).toEqual({ state: 'unchanged', result: 'RebalanceRefusedError' });
+  const world = await startScene(scenes.replicas);
+  const { admin, cluster } = world;
+  const [planned] = await cluster.sim.complete(plan(world));
+  const outdated = { ...planned, moves: [{ ...first, from: [2], to: [1], sizeBytes: 0 }] };
+  const validation = cluster.sim.complete(admin.rebalancer.start(outdated, { validateOnly: true }));
+  await expect(validation).rejects.toMatchObject({ name: 'RebalanceRefusedError' });
+  expect(await cluster.sim.complete(admin.listPartitionReassignments())).toEqual([]);
 });

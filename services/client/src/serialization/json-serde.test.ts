@@ -60,6 +60,11 @@ describe('a value that returns with another type', () => {
     expect(JSON.parse(stored)).toEqual(JSON.parse(write(nested)));
   });
 
+  test('has the marks that the stores and internal topics of all releases contain', () => {
+    const stored = '{"at":"1970-01-01T00:00:00.000Z"\t \t,"count":3\t \t}';
+    expect([write(value, json(), inStore), read(stored)]).toEqual([stored, value]);
+  });
+
   test('is otherwise rejected in a store, unless the serde restores it', () => {
     const asKey = { ...inStore, part: 'key' } as never;
     expect(() => write(value, json(), asKey)).toThrow("serdes.json({ bigints: ['count'] })");

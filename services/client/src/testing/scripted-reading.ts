@@ -15,12 +15,7 @@ export class ScriptedReading {
   /** Adding to it moves the client's clock without running its timers, as a synchronous call does. */
   blockedMs = 0;
 
-  /** `Sdk` can be the `Client` of an earlier release. */
-  static async play<Result>(
-    work: (scene: ScriptedReading) => Promise<Result>,
-    count = 20,
-    Sdk = Client,
-  ): Promise<Result> {
+  static async play<Result>(work: (scene: ScriptedReading) => Promise<Result>, count = 20): Promise<Result> {
     const groups = new ScriptedGroups();
     const cluster = await ScriptedCluster.start(1, 1, (id) => groups.services(id));
     groups.attach(cluster.simulation);
@@ -32,10 +27,10 @@ export class ScriptedReading {
     }));
     cluster.addTopic('t', 1)[0]?.append(encodeBatch({ compression: 'none', records }));
     cluster.addTopic('out', 1);
-    return cluster.run(work(new ScriptedReading(cluster, groups, Sdk)), 120_000);
+    return cluster.run(work(new ScriptedReading(cluster, groups)), 120_000);
   }
 
-  private constructor(cluster: ScriptedCluster, groups: ScriptedGroups, Sdk: typeof Client) {
+  private constructor(cluster: ScriptedCluster, groups: ScriptedGroups) {
     this.cluster = cluster;
     this.groups = groups;
     const { clock, timers, random, network } = cluster.clientNode.runtime;
@@ -46,7 +41,7 @@ export class ScriptedReading {
     };
     const warn = (_: object, message: string): void => void this.warnings.push(message);
     const logger = { ...silentLogger, warn, error: warn };
-    this.client = new Sdk({
+    this.client = new Client({
       bootstrapServers: 'b1:9092',
       logger,
       runtime: { clock: blocking, timers, random, network },

@@ -1,22 +1,21 @@
 // Simulated clusters in which the calls of the admin client have something to read or to change.
 
-// Release 0.3.0 lacks the exports for queues.
-import * as naru from '@naru/client';
+import { type Admin, Client, UnrecoverableError } from '@naru/client';
 import { sleep } from '@naru/runtime';
-import { SimulatedCluster } from '../../../simulation/simulated-cluster.ts';
+import { SimulatedCluster } from '../../simulated-cluster.ts';
 
 export interface World {
   readonly cluster: SimulatedCluster;
-  readonly client: naru.Client;
-  readonly admin: naru.Admin;
+  readonly client: Client;
+  readonly admin: Admin;
   pause(ms: number): Promise<void>;
 }
 
 interface Scene {
   readonly brokers?: number;
   setUp(world: World): Promise<unknown>;
-  /** Reads what the calls of the scene can change. An earlier release may lack a call. */
-  state(admin: naru.Admin): Readonly<Record<string, Promise<unknown> | undefined>>;
+  /** Reads what the calls of the scene can change. */
+  state(admin: Admin): Readonly<Record<string, Promise<unknown>>>;
 }
 
 export const topic = 'orders';
@@ -43,7 +42,7 @@ const brokerConfig = {
 const placement: Scene['state'] = (admin) => ({
   topics: admin.describeTopics(),
   reassignments: admin.listPartitionReassignments(),
-  rebalance: admin.rebalancer?.progress(),
+  rebalance: admin.rebalancer.progress(),
   directory: directoryOf(admin),
 });
 
@@ -91,14 +90,14 @@ export const scenes = {
     async setUp({ admin, client, pause }) {
       await admin.alterShareGroupOffsets('jobs', [{ ...first, offset: 0n }]).orThrow();
       await using _ = client.worker({ groupId: 'jobs', topics: [topic] }, () => {
-        throw new naru.UnrecoverableError('invalid');
+        throw new UnrecoverableError('invalid');
       });
       await pause(10_000);
     },
     state: (admin) => ({
       groups: admin.listGroups(),
       offsets: admin.listShareGroupOffsets('jobs').catch(({ name }) => name),
-      losses: admin.listGroupLosses?.('jobs'),
+      losses: admin.listGroupLosses('jobs'),
     }),
   },
   transaction: {
@@ -125,7 +124,7 @@ export const scenes = {
     async setUp({ admin, pause }) {
       await admin.enableBackup({ url: 's3://first', intervalMs: dayMs });
       await pause(3_000);
-      await admin.holdBackupPoint?.(1);
+      await admin.holdBackupPoint(1);
       await admin.requestBackupPoint();
       await pause(3_000);
     },
@@ -157,13 +156,13 @@ export const scenes = {
   },
 } satisfies Record<string, Scene>;
 
-export async function directoryOf(admin: naru.Admin): Promise<string | undefined> {
+export async function directoryOf(admin: Admin): Promise<string | undefined> {
   const directories = (await admin.describeLogDirs([1])).get(1);
   return directories?.find(({ replicas }) => replicas.some((replica) => replica.topic === topic))?.path;
 }
 
-export function clientOf({ client: { runtime } }: SimulatedCluster, protocol: 'naru' | 'kafka'): naru.Client {
-  return new naru.Client({ bootstrapServers: 'b1:9092', protocol, runtime, logger: false });
+export function clientOf({ client: { runtime } }: SimulatedCluster, protocol: 'naru' | 'kafka'): Client {
+  return new Client({ bootstrapServers: 'b1:9092', protocol, runtime, logger: false });
 }
 
 /** Every scene has a topic with three records on broker 1. */
