@@ -11,6 +11,7 @@ export const deviations: readonly (readonly [topology: RegExp, reason: string])[
   [/^(optimized-)?self-join$/, 'A record is retained while an open window depends on it.'],
   [/^stream-(left|outer)-join(-grace)?$/, 'An unmatched record is emitted exactly when its window closes.'],
   [/^versioned-table-join$/, 'A versioned table receives the same updates as without a cache.'],
+  [/versioned/, 'The last changelog record of a key is its latest version.'],
 ];
 
 const zero = '0{16}';

@@ -38,6 +38,22 @@ test('behaves like a list of all versions, also after a restore', () => {
   );
 });
 
+test('has the same latest values after compaction has kept only the last record of each key', () => {
+  const puts = fc.array(fc.tuple(fc.constantFrom('a', 'b'), fc.boolean(), fc.nat(15)), { minLength: 2 });
+  fc.assert(
+    fc.property(puts, fc.nat(15), (all, history) => {
+      const definition = versioned('s', text, { historyRetention: history * step });
+      const [active, restored] = [new ActiveState(definition), new ActiveState(definition)];
+      for (const [i, [key, isDeleted, time]] of all.entries())
+        active.store.put(key, isDeleted ? null : `${i}`, time * step);
+      for (const change of active.changelog)
+        if (change === active.changelog.findLast(({ key }) => key.equals(change.key)))
+          restored.state.restore('s', change);
+      for (const key of ['a', 'b']) expect(restored.store.row(key)).toEqual(active.store.row(key));
+    }),
+  );
+});
+
 test('delete returns the value of its time and leaves later versions', () => {
   const { store } = new ActiveState(versioned('s', text, { historyRetention: '1s' }));
   store.put('a', 'old', 1);

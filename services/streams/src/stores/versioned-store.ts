@@ -7,7 +7,7 @@ import type { Row, Rows } from './rows.ts';
 import { type Scan, type ScannableStore, type Scanned, scanKeys } from './scan.ts';
 import { Segments } from './segments.ts';
 import { checkStoreSerdes, StoreCodec, type StoreSerdes } from './store-codec.ts';
-import type { RestorableStore, RestoredChange, StoreDefinition, StoreHost } from './store-definition.ts';
+import type { RestorableStore, RestoredChange, StoreChange, StoreDefinition, StoreHost } from './store-definition.ts';
 import { keyWithTime } from './timed-keys.ts';
 
 /** A version of a row. It is valid from its timestamp until the next version. */
@@ -95,8 +95,10 @@ export class LoggedVersionedStore<K, V> implements VersionedStore<K, V>, Restora
   put(key: K, value: V | null, timestamp: number = this.#host.current().timestamp): number | undefined {
     const change = { key: this.#codec.keyBytes(key), value: this.#codec.valueBytes(value), timestamp };
     const validTo = this.#insert(change);
-    // Java also logs a version that was dropped.
+    if (validTo === undefined) return undefined;
     this.#host.logChange(change);
+    // Compaction keeps the last record of a key, which must therefore be its latest version.
+    if (validTo !== latestVersion) this.#host.logChange(this.#latestChange(change.key, validTo));
     return validTo;
   }
 
@@ -141,6 +143,14 @@ export class LoggedVersionedStore<K, V> implements VersionedStore<K, V>, Restora
     }
     this.#history.set(next[0], value === null ? absent : { value, timestamp });
     return this.#history.timeOf(next[0]);
+  }
+
+  /** The key has a version at `since` or later. If it has no latest row, the last of these is a deletion. */
+  #latestChange(key: Buffer, since: number): StoreChange {
+    const latest = this.#latest.get(key);
+    if (latest !== undefined) return { key, value: Buffer.from(latest.value), timestamp: latest.timestamp };
+    const [last] = this.#history.ofKey(key, { from: since, to: Number.MAX_SAFE_INTEGER }, true);
+    return { key, value: null, timestamp: this.#history.timeOf(last![0]) };
   }
 
   #after(key: Buffer, time: number): readonly [Buffer, Row<Buffer>] | undefined {
