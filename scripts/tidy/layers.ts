@@ -282,7 +282,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   'services/streams/src/operators': {
     packages: [],
-    within: ['record.ts', 'awaitable.ts', 'serialization', 'stores', 'topology'],
+    within: ['record.ts', 'awaitable.ts', 'deep-copy.ts', 'serialization', 'stores', 'topology'],
   },
   'services/streams/src/dsl': {
     packages: ['client'],

@@ -1,5 +1,4 @@
 // The cases of docs/concepts/application-code.md that the generated applications do not reach.
-import { silentLogger } from '@naru/client';
 import { type KStream, StreamsBuilder, type TestDriverOptions, TopologyTestDriver, windows } from '@naru/streams';
 import { expect, test, vi } from 'vitest';
 import { BlockingProcess } from '../simulation/applications/blocking-process.ts';
@@ -88,29 +87,6 @@ test('a partitioner sees the value that a reused object had', async () => {
   await world.run(() => topologyOf(declare));
   await world.sim.runFor(1_000);
   expect((await world.records('out')).map((one) => `${one.partition}:${one.value}`)).toEqual(['0:0', '0:0', '1:1']);
-});
-
-const observable = { subscribe: () => {} };
-
-test.each<[string, (stream: Stream) => unknown]>([
-  ['a function', (stream) => stream.peek(() => observable, { name: 'mine' })],
-  ['a concurrent function', (stream) => stream.peek(async () => observable, { name: 'mine', concurrency: 4 })],
-  ['a processor', (stream) => stream.processValues(() => ({ process: () => observable }), { name: 'mine' })],
-  [
-    'a scheduled function',
-    (stream) =>
-      stream.process(({ schedule }) => ({ ...schedule(1, 'stream-time', () => observable), process: () => {} }), {
-        name: 'mine',
-      }),
-  ],
-])('an Observable that %s returns is reported', async (_, declare) => {
-  const [world, error, warn] = [await World.start(['in']), vi.fn(), vi.fn()];
-  const { app } = await world.run(() => topologyOf(declare), { logger: { ...silentLogger, error } });
-  await world.write('in', { key: 'k', value: 'v' });
-  await drive(declare, 'a', { logger: { warn } });
-  const reason = expect.stringContaining('mine returned an Observable');
-  for (const log of [error, warn]) expect(log).toHaveBeenCalledExactlyOnceWith(expect.anything(), reason);
-  expect(app.health()).toMatchObject({ status: 'degraded', reasons: [reason] });
 });
 
 test.each(guarantees)("with 'latest' and %s, a first record that fails is read again", async (processingGuarantee) => {

@@ -1,9 +1,18 @@
 import { Client, type ConsumerRecord, type ProducerRecord, silentLogger } from '@naru/client';
 import type { SimulatedNode, Simulation } from '@naru/runtime/simulated';
-import { Streams, type StreamsOptions, serdes, type Topology } from '@naru/streams';
+import { Streams, StreamsBuilder, type StreamsOptions, serdes, type Topology } from '@naru/streams';
 import { SimulatedCluster } from '../simulation/simulated-cluster.ts';
 
 export const text = { key: serdes.string(), value: serdes.string() };
+
+/** The options with which an instance chooses its guarantee itself. */
+export const defaults = { processingGuarantee: undefined };
+
+export function topologyOf(declare: (builder: StreamsBuilder) => unknown): Topology {
+  const builder = new StreamsBuilder();
+  declare(builder);
+  return builder.build();
+}
 
 export interface Instance {
   readonly app: Streams;
@@ -20,13 +29,14 @@ export class World {
   readonly client: Client;
   readonly #bootstrapServers: string;
 
-  static async start(topics: readonly string[], seed = 1, brokers = 1): Promise<World> {
+  static async start(topics: readonly string[], seed = 1, brokers = 1, settings: object = {}): Promise<World> {
     const brokerConfig = {
       'default.replication.factor': brokers,
       'offsets.topic.num.partitions': 1,
       'transaction.state.log.num.partitions': 1,
       'transaction.abort.timed.out.transaction.cleanup.interval.ms': 500,
       'group.min.session.timeout.ms': 1_000,
+      ...settings,
     };
     const cluster = await SimulatedCluster.start({ seed, brokers, coordinators: 1, brokerConfig });
     for (const topic of topics) await cluster.createTopic(topic, 2, brokers);

@@ -4,4 +4,4 @@ export { createClientRuntime } from '@naru/runtime/node';
 export { EventLoopShare } from './rules/event-loop-share.ts';
 export { isObservable, ObservableResults } from './rules/observable-results.ts';
 export { copyOfBytes, copyOfContent, mayShareBytes, withOwnBytes } from './rules/own-bytes.ts';
-export { ReturnedGeneratorError, returnedWork } from './rules/returned-work.ts';
+export { observableMethod, ReturnedGeneratorError, returnedWork } from './rules/returned-work.ts';

@@ -67,7 +67,7 @@ test.each(Object.keys(calls({} as never)))('%s names an unknown option', (name) 
 describe('without the strict mode', () => {
   beforeEach(() => setStrictOptions(false));
 
-  test.each(Object.keys(calls({} as never)))('%s only warns of an unknown option, once', (name) => {
+  test.each(Object.keys(calls({} as never)))('%s only warns of a field that resembles no option, once', (name) => {
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
     // Some of these calls lack a required option.
     const errorOf = (options: object): string | undefined => {
@@ -77,36 +77,28 @@ describe('without the strict mode', () => {
         return String(error);
       }
     };
-    const extra = `extra${name.replace('.', '')}`;
+    const extra = `extra${Object.keys(calls({} as never)).indexOf(name)}`;
     for (const value of [1, 2]) expect(errorOf({ [extra]: value })).toBe(errorOf({}));
     expect(warn.mock.calls).toMatchObject([[expect.stringContaining(`'${extra}'`), { code: 'NARU_STREAMS_OPTION' }]]);
   });
 
-  test('a program with the mistakes that release 0.2.0 tolerated has its results', () => {
+  test('an object of options may have fields for other purposes', () => {
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
     const builder = new StreamsBuilder();
     const shared = { ...text, topic: 'in' };
-    const seen = { ...stores.keyValue('seen', text), caching: true };
-    builder
-      .stream('in', shared)
-      .processValues(({ forward }) => ({ process: (record) => forward(record) }), { ...text, stores: [seen] })
-      .groupByKey('by-key' as never)
-      .reduce(() => 'several', { caching: 0 as never })
-      .toStream()
-      .process(({ forward }) => ({ process: ({ value }) => forward({ value } as never) }))
-      .selectKey(() => 'k')
-      .to('out', text);
+    builder.stream('in', shared).to('out', text);
     using driver = new TopologyTestDriver(builder.build());
     for (const value of ['one', 'two']) driver.createInputTopic('in').pipeInput({ key: 'k', value });
     expect([...driver.createOutputTopic('out', text).readRecords()]).toMatchObject([
       { value: 'one' },
-      { value: 'several' },
+      { value: 'two' },
     ]);
-    expect(warn).toHaveBeenCalledTimes(5);
+    expect(warn).toHaveBeenCalledTimes(1);
   });
 });
 
-describe('the error names the option and the fix', () => {
+describe('without the strict mode, the error names the option and the fix', () => {
+  beforeEach(() => setStrictOptions(false));
   const stream = new StreamsBuilder().stream('in', text);
   test.each<[string, () => unknown]>([
     ["did you mean 'timestamp'?", () => new StreamsBuilder().stream('a', { timestampExtractor: f } as never)],

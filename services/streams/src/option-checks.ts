@@ -47,16 +47,16 @@ let isStrict = false;
 const warned = new Set<string>();
 
 /**
- * With `true`, an unknown or invalid option of an operator, a window, a store or the test driver throws a
- * `TopologyError`. By default, it causes a process warning with the code `NARU_STREAMS_OPTION`. The mode applies to the
- * whole thread, because windows and stores are defined without a builder.
+ * An invalid or misspelled option of an operator, a window, a store or the test driver always throws a `TopologyError`.
+ * With `true`, so does a field that resembles no option, which otherwise causes a process warning with the code
+ * `NARU_STREAMS_OPTION`. The mode applies to the whole thread, because windows and stores have no builder.
  */
 export function setStrictOptions(strict: boolean): void {
   isStrict = strict;
 }
 
-/** Reports a mistake that release 0.2.0 tolerated. Its programs must keep running, so the default is a warning. */
-export function reportOption(message: string): void {
+/** A field that resembles no option may belong to an object that the application also uses for something else. */
+function reportField(message: string): void {
   if (isStrict) throw new TopologyError(message);
   if (warned.has(message)) return;
   warned.add(message);
@@ -64,7 +64,7 @@ export function reportOption(message: string): void {
 }
 
 /**
- * Returns the options. Reports those that are unknown or invalid, and throws a `TopologyError` if one is missing.
+ * Returns the options. Throws a `TopologyError` if one is misspelled, invalid or missing.
  * `owner` names the call that has received them.
  */
 export function checked<T>(
@@ -75,18 +75,22 @@ export function checked<T>(
 ): T {
   const known = [...required, ...optional];
   const given = options ?? {};
-  const isObject = typeof given === 'object' && !Array.isArray(given);
-  if (!isObject)
-    reportOption(`The options of ${inSentence(owner)} must be an object. Its options are ${known.join(', ')}`);
-  for (const [name, value] of isObject ? Object.entries(given) : []) {
+  if (typeof given !== 'object' || Array.isArray(given))
+    throw new TopologyError(
+      `The options of ${inSentence(owner)} must be an object. Its options are ${known.join(', ')}`,
+    );
+  for (const [name, value] of Object.entries(given)) {
     if (value === undefined) continue;
     if (!known.includes(name)) {
-      reportOption(`${owner} has no option '${name}'${hintFor(name, known)}`);
+      const [meant, listed] = [meantBy(name, known), `Its options are ${known.join(', ')}`];
+      if (meant !== undefined)
+        throw new TopologyError(`${owner} has no option '${name}': did you mean '${meant}'? ${listed}`);
+      reportField(`${owner} has no option '${name}'. ${listed}`);
       continue;
     }
     const [wanted, isValid] = rules[name] ?? [];
     if (value !== null && isValid?.(value) === false)
-      reportOption(`The option '${name}' of ${inSentence(owner)} must be ${wanted}`);
+      throw new TopologyError(`The option '${name}' of ${inSentence(owner)} must be ${wanted}`);
   }
   const missing = required.find((name) => (given as Record<string, unknown>)[name] == null);
   if (missing !== undefined) throw new TopologyError(`${owner} needs the option '${missing}'`);
@@ -116,11 +120,11 @@ function inSentence(owner: string): string {
 }
 
 /** Java's names often contain the name that is used here: `timestampExtractor`, `storeName`, `keySerde`. */
-function hintFor(name: string, known: readonly string[]): string {
+function meantBy(name: string, known: readonly string[]): string | undefined {
   const lower = name.toLowerCase();
-  const meant =
+  return (
     known.find((one) => lower.startsWith(one.toLowerCase())) ??
     closest(name, known) ??
-    known.find((one) => lower.includes(one.toLowerCase()));
-  return `${meant === undefined ? '.' : `: did you mean '${meant}'?`} Its options are ${known.join(', ')}`;
+    known.find((one) => lower.includes(one.toLowerCase()))
+  );
 }

@@ -1,4 +1,5 @@
 import type { ConsumedHeader } from '@naru/client';
+import { deepCopy, Shared } from './deep-copy.ts';
 
 /** A record in a topology. Operators do not modify a record; they forward a new one. */
 export interface StreamRecord<K, V> {
@@ -24,11 +25,12 @@ export function ownHeaders<Content>(headers: readonly (readonly [string, Content
   return headers.map(([name, content]) => [name, ownBytes(content)]);
 }
 
-/** Returns a record that shares neither its headers nor its bytes with the given one. */
-export function ownRecord<Given extends StreamRecord<unknown, unknown>>(record: Given): Given {
+/** Returns a record that shares neither its headers nor its bytes with the given one, nor with `isDeep` any object. */
+export function ownRecord<Given extends StreamRecord<unknown, unknown>>(record: Given, isDeep = false): Given {
+  const own = isDeep ? deepCopy : ownBytes;
   const { key, value, timestamp, headers } = record;
   const copied = Array.isArray(headers) ? ownHeaders(headers) : headers;
-  return { ...record, key: ownBytes(key), value: ownBytes(value), timestamp, headers: copied };
+  return { ...record, key: own(key), value: own(value), timestamp, headers: copied };
 }
 
 /** A span of time in milliseconds since the epoch. */
@@ -61,4 +63,9 @@ export interface Lineage {
   readonly after: unknown;
   readonly timestamp: number;
   readonly parent: Lineage | undefined;
+}
+
+/** Returns a lineage that keeps its identity on all paths, and whose rows no function can change. @internal */
+export function sharedLineage(given: Lineage): Lineage {
+  return Object.assign(new Shared(), given, { before: deepCopy(given.before), after: deepCopy(given.after) });
 }

@@ -1,7 +1,7 @@
 import type { Change, StreamRecord } from '../record.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
+import { resultOf } from '../topology/result.ts';
 import { nullPart } from './drop-reasons.ts';
-import { resultOf } from './result.ts';
 import type { StoredTable } from './table.ts';
 
 /** Adds a record or row to an aggregate, and returns the new aggregate. Returning null deletes the aggregate. */

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Change, withValue } from '../record.ts';
+import { withoutFunction } from '../topology/forks.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
+import { resultOf } from '../topology/result.ts';
 import { because } from './drop-reasons.ts';
-import { resultOf } from './result.ts';
 import type { KeyValue } from './stateless.ts';
 import { type StoredTable, sourcesOf, type Table, type TableReader, type Traceable } from './table.ts';
 
@@ -81,7 +82,9 @@ export class DerivedTable<K, V, R> implements Table<K, R> {
 
 /** Forwards the new value of each updated row as a stream record. */
 export function toStream<K, V>(): ProcessorSupplier<K, Change<V>, K, V | null> {
-  return ({ forward }) => ({ process: (record) => forward(withValue(record, record.value.newValue)) });
+  return withoutFunction<ProcessorSupplier<K, Change<V>, K, V | null>>(({ forward }) => ({
+    process: (record) => forward(withValue(record, record.value.newValue)),
+  }));
 }
 
 /** Maps the rows of a table to new keys for aggregation. With `skipsOld`, only the latest versions are forwarded. */

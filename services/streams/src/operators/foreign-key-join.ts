@@ -16,9 +16,9 @@ import {
 import type { KeyValueStore } from '../stores/key-value-store.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorContext, ProcessorSupplier } from '../topology/processor.ts';
+import { resultOf } from '../topology/result.ts';
 import { because } from './drop-reasons.ts';
 import type { Joiner } from './joins.ts';
-import { resultOf } from './result.ts';
 import type { KeyValue } from './stateless.ts';
 import type { TableReader } from './table.ts';
 

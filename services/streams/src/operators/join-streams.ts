@@ -1,11 +1,12 @@
+import { deepCopy } from '../deep-copy.ts';
 import { type StreamRecord, withValue } from '../record.ts';
 import type { JoinWindowStore, OuterJoinStore, Side } from '../stores/join-stores.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
+import { resultOf } from '../topology/result.ts';
 import { CommittedTime, clockOf } from './committed-time.ts';
 import { because } from './drop-reasons.ts';
 import type { Joiner } from './joins.ts';
-import { resultOf } from './result.ts';
 import { joinLifetimeOf, lastClosedEnd } from './window-lifetime.ts';
 import type { JoinWindows } from './windows.ts';
 
@@ -45,7 +46,8 @@ export function joinStreams<K, L, R, Result>(
   const [before, after] = side === 'left' ? [windows.before, windows.after] : [windows.after, windows.before];
   const lifetime = joinLifetimeOf(windows);
   const combine = (own: L | R, other: L | R | null, key: K | null, from: Side): Result => {
-    const [left, right] = from === 'left' ? [own, other] : [other, own];
+    // The record may have further matches, and is stored afterwards.
+    const [left, right] = from === 'left' ? [deepCopy(own), other] : [other, deepCopy(own)];
     return resultOf(join.joiner(left as L | null, right as R | null, key as K));
   };
   return (context) => {

@@ -1,11 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
+import { deepCopy } from '../deep-copy.ts';
 import { type Change, type Lineage, type StreamRecord, withValue } from '../record.ts';
 import type { GraceBuffer } from '../stores/grace-buffer.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
+import { resultOf } from '../topology/result.ts';
 import { because } from './drop-reasons.ts';
 import { type Moment, rootOf } from './lineage.ts';
-import { resultOf } from './result.ts';
 import { type StoredTable, sourcesOf, type Table, type TableReader, type Traceable } from './table.ts';
 
 /** Combines the values of two sides that have the same key. */
@@ -157,7 +158,7 @@ export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
           const isNothing = change.newValue === null && change.oldValue === null;
           if (other === undefined && (isOtherRequired || isNothing)) return;
           const value = other?.value ?? null;
-          const newValue = combine(change.newValue, value, key);
+          const newValue = combine(change.newValue, this.#sendsOldValues ? deepCopy(value) : value, key);
           const oldValue = this.#sendsOldValues ? combine(change.oldValue, value, key) : null;
           const latest = Math.max(timestamp, other?.timestamp ?? 0);
           context.forward({ key, value: { newValue, oldValue, lineage: change.lineage }, timestamp: latest, headers });
@@ -193,8 +194,8 @@ export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
             earlier === undefined
               ? this.#combine(...rowsAt(key, { lineage, side: 'before' }).rows, key)
               : earlier.result;
-          const newValue = this.#combine(...rows, key);
-          this.#forwarded.set(rootOf(lineage), { rows, result: newValue });
+          const newValue = this.#combine(...deepCopy(rows), key);
+          this.#forwarded.set(rootOf(lineage), { rows, result: deepCopy(newValue) });
           if (newValue === null && before === null) return;
           const value = { newValue, oldValue: this.#sendsOldValues ? before : null, lineage };
           context.forward({ key, value, timestamp: Math.max(timestamp, latest), headers });

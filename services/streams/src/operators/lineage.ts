@@ -1,5 +1,6 @@
 // One update of a table reaches both sides of a join of two views of that table. The stores already have the new row
 // when the first side is notified, so the update carries the earlier rows of the tables that it has passed.
+import { deepCopy } from '../deep-copy.ts';
 import type { Lineage } from '../record.ts';
 import type { Row } from '../stores/rows.ts';
 
@@ -24,5 +25,5 @@ export function rowAt<V>(
   while (step !== undefined && step.table !== table) step = step.parent;
   if (moment === undefined || step === undefined) return read();
   const value = step[moment.side] as V | null;
-  return value === null ? undefined : { value, timestamp: step.timestamp };
+  return value === null ? undefined : { value: deepCopy(value), timestamp: step.timestamp };
 }

@@ -1,9 +1,10 @@
+import { deepCopy } from '../deep-copy.ts';
 import type { JoinWindowStore } from '../stores/join-stores.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
+import { resultOf } from '../topology/result.ts';
 import { nullPart } from './drop-reasons.ts';
 import type { Joiner } from './joins.ts';
-import { resultOf } from './result.ts';
 import type { JoinWindows } from './windows.ts';
 
 /**
@@ -22,7 +23,7 @@ export function joinWithItself<K, V, Result>(
         const emit = (left: V, right: V, time: number): void =>
           context.forward({
             key,
-            value: resultOf(joiner(left, right, key)),
+            value: resultOf(joiner(deepCopy(left), deepCopy(right), key)),
             timestamp: Math.max(timestamp, time),
             headers,
           });

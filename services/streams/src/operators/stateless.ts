@@ -1,10 +1,11 @@
 // The stream operators that process one record at a time.
 
 import { type StreamRecord, withValue } from '../record.ts';
+import { withoutFunction } from '../topology/forks.ts';
 import { previewable, transparent } from '../topology/preview.ts';
 import { type Awaitable, isPromise, type ProcessorSupplier } from '../topology/processor.ts';
+import { effectsOf, resultOf, resultsOf } from '../topology/result.ts';
 import { because } from './drop-reasons.ts';
-import { resultOf } from './result.ts';
 
 /** A key with its value. */
 export interface KeyValue<K, V> {
@@ -18,27 +19,18 @@ export type Predicate<K, V> = (record: StreamRecord<K, V>) => boolean;
 /** Transforms a value. The whole record is passed as the second argument. */
 export type ValueMapper<K, V, R> = (value: V, record: StreamRecord<K, V>) => R;
 
-/**
- * Creates an operator that calls a function for each record, and continues as soon as the result is available. It
- * returns that result, so that the task can report an Observable.
- */
+/** Creates an operator that calls a function for each record, and continues as soon as the result is available. */
 function calling<K, V, R, K2, V2>(
   call: (record: StreamRecord<K, V>) => Awaitable<R>,
   goOn: (result: R, record: StreamRecord<K, V>, forward: (record: StreamRecord<K2, V2>) => void) => void,
 ): ProcessorSupplier<K, V, K2, V2> {
-  return ({ forward }) => {
-    const finish = (result: R, record: StreamRecord<K, V>): R => {
-      goOn(result, record, forward);
-      return result;
-    };
-    return {
-      process: (record) => {
-        const result = call(record);
-        if (!isPromise(result)) return finish(result, record);
-        return Promise.resolve(result).then((resolved) => finish(resolved, record));
-      },
-    };
-  };
+  return ({ forward }) => ({
+    process: (record) => {
+      const result = call(record);
+      if (!isPromise(result)) return goOn(result, record, forward);
+      return Promise.resolve(result).then((resolved) => goOn(resolved, record, forward));
+    },
+  });
 }
 
 /** Forwards the records for which the predicate returns `wanted`. */
@@ -62,7 +54,7 @@ export function flatMap<K, V, K2, V2>(
   mapper: (record: StreamRecord<K, V>) => Awaitable<Iterable<KeyValue<K2, V2>>>,
 ): ProcessorSupplier<K, V, K2, V2> {
   return calling(mapper, (pairs, record, forward) => {
-    for (const pair of resultOf(pairs)) forward(withPair(record, pair));
+    for (const pair of resultsOf(pairs)) forward(withPair(record, pair));
   });
 }
 
@@ -80,14 +72,18 @@ export function flatMapValues<K, V, R>(
   return calling<K, V, Iterable<R>, K, R>(
     (record) => mapper(record.value, record),
     (values, record, forward) => {
-      for (const value of resultOf(values)) forward(withValue(record, resultOf(value)));
+      for (const value of resultsOf(values)) forward(withValue(record, resultOf(value)));
     },
   );
 }
 
 /** Calls the action for each record, and forwards the record. */
 export function peek<K, V>(action: (record: StreamRecord<K, V>) => unknown): ProcessorSupplier<K, V, K, V> {
-  return calling(action, (_, record, forward) => forward(record));
+  return (context) =>
+    calling<K, V, unknown, K, V>(
+      (record) => effectsOf(action(record), 'the function', context.signal),
+      (_, record, forward) => forward(record),
+    )(context);
 }
 
 function withPair<K, V>(
@@ -112,11 +108,11 @@ export function branch<K, V>(
 }
 
 /** Drops the records without a key, which have no partition in a repartition topic. */
-export const withKeys: ProcessorSupplier<unknown, unknown, unknown, unknown> = (context) => ({
+export const withKeys = withoutFunction<ProcessorSupplier<unknown, unknown, unknown, unknown>>((context) => ({
   process: (record) => (record.key === null ? context.drop(because.nullKey) : context.forward(record)),
-});
+}));
 
 /** Forwards every record unchanged. Used as the node at which streams are merged. */
-export const passThrough: ProcessorSupplier<unknown, unknown, unknown, unknown> = transparent(({ forward }) => ({
-  process: (record) => forward(record),
-}));
+export const passThrough: ProcessorSupplier<unknown, unknown, unknown, unknown> = withoutFunction(
+  transparent(({ forward }) => ({ process: (record) => forward(record) })),
+);

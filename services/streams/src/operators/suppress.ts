@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Change, Lineage } from '../record.ts';
+import { type Change, type Lineage, sharedLineage } from '../record.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { SuppressionBuffer } from '../stores/suppression-buffer.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
@@ -93,7 +93,7 @@ export class SuppressedTable<K, V> implements Table<K, V> {
             if (!this.isTraced) context.forward(buffered);
             else {
               const parent = isDeepStrictEqual(buffered.key, key) ? value.lineage : undefined;
-              const lineage = { table: this, before, after, timestamp: buffered.timestamp, parent };
+              const lineage = sharedLineage({ table: this, before, after, timestamp: buffered.timestamp, parent });
               context.forward({ ...buffered, value: { ...buffered.value, lineage } });
             }
           }

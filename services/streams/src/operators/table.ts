@@ -1,4 +1,4 @@
-import { type Change, type Lineage, type StreamRecord, withValue } from '../record.ts';
+import { type Change, type Lineage, type StreamRecord, sharedLineage, withValue } from '../record.ts';
 import type { TableStore } from '../stores/key-value-store.ts';
 import type { FlushListener } from '../stores/logged-rows.ts';
 import { LoggedStore } from '../stores/logged-store.ts';
@@ -84,7 +84,7 @@ export class StoredTable<K, V, Store extends TableStore<K, V> = TableStore<K, V>
 
   /** Returns the lineage of an update of this table. */
   trace(parent: Lineage | undefined, before: V | null, after: V | null, timestamp: number): Lineage | undefined {
-    return this.isTraced ? { table: this, before, after, timestamp, parent } : parent;
+    return this.isTraced ? sharedLineage({ table: this, before, after, timestamp, parent }) : parent;
   }
 
   /** Returns the old value for an update. An aggregator may modify its argument, so an object is obtained again. */

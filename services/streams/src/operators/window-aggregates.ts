@@ -1,9 +1,9 @@
-import type { Change, StreamRecord, Windowed } from '../record.ts';
+import { type Change, ownRecord, type StreamRecord, type Windowed } from '../record.ts';
 import type { SessionStore } from '../stores/session-store.ts';
 import type { WindowStore } from '../stores/window-store.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
+import { resultOf } from '../topology/result.ts';
 import { because } from './drop-reasons.ts';
-import { resultOf } from './result.ts';
 import { WindowResults, type WindowRules } from './window-results.ts';
 import type { WindowedStore, WindowedTable } from './windowed-table.ts';
 import type { SessionWindows, TimeWindows } from './windows.ts';
@@ -37,7 +37,12 @@ export function aggregateTimeWindows<K, V, A>(
         for (let start = first; start <= timestamp; start += advance) {
           const window = { start, end: start + size };
           if (window.end <= closedEnd) context.drop(because.closedWindow);
-          else results.add(record, window, store.row({ key, window }));
+          else
+            results.add(
+              start + advance > timestamp ? record : ownRecord(record, true),
+              window,
+              store.row({ key, window }),
+            );
         }
       },
     };

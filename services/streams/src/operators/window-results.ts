@@ -1,11 +1,11 @@
-import type { Change, StreamRecord, Window, Windowed } from '../record.ts';
+import { type Change, ownRecord, type StreamRecord, type Window, type Windowed } from '../record.ts';
 import type { KeyedRow } from '../stores/key-value-store.ts';
 import type { Row } from '../stores/rows.ts';
 import type { Span } from '../stores/timed-keys.ts';
 import type { ProcessorContext } from '../topology/processor.ts';
+import { resultOf } from '../topology/result.ts';
 import type { Aggregation } from './aggregate.ts';
 import { CommittedTime, clockOf } from './committed-time.ts';
-import { resultOf } from './result.ts';
 import type { TableWriter } from './table.ts';
 import { lastClosedEnd, lastExpiredEnd } from './window-lifetime.ts';
 import type { WindowedStore, WindowedTable } from './windowed-table.ts';
@@ -87,7 +87,8 @@ export class WindowResults<K, V, A> {
     const isShared = typeof row?.value === 'object' && (this.#rules.table.sendsOldValues || this.#sharesRows);
     const own = row === undefined ? resultOf(initial()) : isShared ? this.#store.copy(row.value) : row.value;
     const old = isBorrowed && this.#rules.table.sendsOldValues ? this.#store.row({ key: record.key, window }) : row;
-    const change = { newValue: resultOf(add(own, record)), oldValue: old?.value ?? null };
+    const added = this.#sharesRows ? ownRecord(record, true) : record;
+    const change = { newValue: resultOf(add(own, added)), oldValue: old?.value ?? null };
     this.set(record, window, change, Math.max(record.timestamp, row?.timestamp ?? 0));
   }
 

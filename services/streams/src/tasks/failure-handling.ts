@@ -2,6 +2,7 @@ import { notPromise } from '../awaitable.ts';
 import { messageOf, ProcessingError } from '../errors.ts';
 import { ownRecord } from '../record.ts';
 import { StateDirectoryError } from '../stores/engine/errors.ts';
+import { inOperator, isFatal } from '../topology/result.ts';
 import type { ErrorHandlers, Failure, FailurePolicy } from './failures.ts';
 import type { TaskHost, TaskRecord } from './task-host.ts';
 
@@ -39,6 +40,7 @@ export class FailureHandling {
   handle(handler: Handler, thrown: unknown, place: Unfinished & Pick<Failure, 'record'>): void {
     // A downstream operator has already handled the first kind of error. The second is not caused by the record.
     if (thrown instanceof ProcessingError || thrown instanceof StateDirectoryError) throw thrown;
+    if (isFatal(thrown)) throw inOperator(thrown, place.operator);
     const { taskId, handlers } = this.#host;
     // A broker's error has no stack trace or contents that would lead to the record.
     const source = handler === 'onProductionError' && place.record === undefined ? place.source : undefined;

@@ -1,13 +1,15 @@
+import { setMaxListeners } from 'node:events';
 import { isPromise, notPromise } from '../awaitable.ts';
-import { ProcessingError } from '../errors.ts';
-import { reportOption } from '../option-checks.ts';
+import { ProcessingError, TopologyError } from '../errors.ts';
 import { ownRecord, type StreamRecord } from '../record.ts';
 import { StateDirectoryError } from '../stores/engine/errors.ts';
 import type { CurrentRecord, StoreChange, StoreDefinition } from '../stores/store-definition.ts';
 import type { TaskState } from '../stores/task-state.ts';
+import { forkOf } from '../topology/forks.ts';
 import { mayMergeUpdates } from '../topology/merged-updates.ts';
 import type { ProcessorNode, SinkNode, TopicOf, TopologyNode } from '../topology/node.ts';
 import type { ProcessorContext } from '../topology/processor.ts';
+import { effectsOf } from '../topology/result.ts';
 import type { Topology } from '../topology/topology.ts';
 import { DropLog } from './drop-log.ts';
 import { FailureHandling, type Unfinished } from './failure-handling.ts';
@@ -61,6 +63,8 @@ export class RunningTopology {
     this.failures = new FailureHandling(host, (failed) => this.rewind(failed));
     this.sends = new SendQueue(host);
     this.drops = new DropLog(host);
+    // Each Observable in progress listens to it.
+    setMaxListeners(0, this.#closed.signal);
     this.#attachStores();
     const rules = runAheadRules(nodes);
     for (const node of nodes) {
@@ -107,7 +111,6 @@ export class RunningTopology {
 
   #start(node: TopologyNode, runAhead: RunAhead | undefined): void {
     const { name } = node;
-    const subject = `the function of ${name}`;
     if (node.parents.every((parent) => this.#stateless.get(parent)))
       this.#stateless.set(name, node.kind !== 'processor' || (node.stores.size === 0 && node.isBuiltIn === true));
     const handler = node.kind === 'sink' ? 'onProductionError' : 'onProcessingError';
@@ -115,7 +118,6 @@ export class RunningTopology {
       name,
       runAhead,
       process: () => {},
-      onResult: (result) => this.#parts.host.observables?.check(result, subject),
       onError: (error, record, { origin }) =>
         this.failures.handle(handler, error, { operator: name, source: origin, record }),
       processedRecords: 0,
@@ -162,13 +164,14 @@ export class RunningTopology {
     const warn = (err: unknown): void => host.warn({ operator: node.name, err }, 'failed to close the processor');
     this.#closers.push(() => {
       try {
-        Promise.resolve(processor.close?.()).catch(warn);
+        effectsOf(processor.close?.(), 'close')?.catch(warn);
         return [];
       } catch (error) {
         return [error];
       }
     });
-    return processor.process.bind(processor);
+    if (node.isBuiltIn) return processor.process.bind(processor);
+    return (record) => effectsOf(processor.process(record), 'process', this.#closed.signal);
   }
 
   #drop(operator: string, reason: string): void {
@@ -188,7 +191,11 @@ export class RunningTopology {
       if (!Object.hasOwn(this.punctuations, clock))
         throw new TypeError(`the clock of schedule must be 'stream-time' or 'wall-clock', not '${clock}'`);
       const first = clock === 'wall-clock' ? (ms: number) => this.#parts.host.now() + ms : () => 0;
-      const node: RunningNode = { ...running, runAhead: undefined, process: ({ timestamp }) => call(timestamp) };
+      const node: RunningNode = {
+        ...running,
+        runAhead: undefined,
+        process: ({ timestamp }) => effectsOf(call(timestamp), 'the scheduled function', this.#closed.signal),
+      };
       return this.punctuations[clock].add(interval, first, (timestamp) => {
         const cause = { origin: undefined, streamTime: this.streamTime, progress: undefined };
         this.stepQueue.beginAlone(node, { key: null, value: null, timestamp, headers: [] }, cause);
@@ -230,16 +237,19 @@ export class RunningTopology {
   #forwardFrom({ name }: RunningNode, isReused: boolean): ProcessorContext['forward'] {
     const { stepQueue } = this;
     const children: RunningNode[] = [];
+    const { changing, copied } = forkOf(this.#parts.nodes, name);
     this.#children.set(name, children);
     return (given, child) => {
       const record = isComplete(given) ? given : this.#completed(given);
-      if (child === undefined)
-        for (const node of children)
-          stepQueue.forward(name, node, isReused || children.length > 1 ? ownRecord(record) : record);
+      if (child === undefined && children.length === 1)
+        stepQueue.forward(name, children[0] as RunningNode, isReused ? ownRecord(record) : record);
+      else if (child === undefined)
+        for (const node of children) stepQueue.forward(name, node, ownRecord(record, copied.has(node.name)));
       else {
         const node = children.find((one) => one.name === child);
         if (node === undefined) throw new TypeError(`${name} has no child ${child}`);
-        stepQueue.forward(name, node, isReused ? ownRecord(record) : record);
+        // A custom processor may forward the same object to its children in any order.
+        stepQueue.forward(name, node, isReused ? ownRecord(record, changing.has(child)) : record);
       }
     };
   }
@@ -250,7 +260,7 @@ export class RunningTopology {
     const { key, value, timestamp = current.timestamp, headers = current.headers } = given ?? {};
     const incomplete = 'forward needs a record with a key and a value, such as { ...record, value }';
     if (typeof given !== 'object' || given === null) throw new TypeError(incomplete);
-    if (!('key' in given && 'value' in given)) reportOption(incomplete);
+    if (!('key' in given && 'value' in given)) throw new TopologyError(incomplete);
     if (typeof timestamp !== 'number')
       throw new TypeError('the timestamp of a record must be a number of milliseconds');
     return { key, value, timestamp, headers };

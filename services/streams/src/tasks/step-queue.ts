@@ -14,8 +14,6 @@ export interface RunningNode {
   readonly runAhead: RunAhead | undefined;
   /** Returns a promise if processing is still in progress. */
   process: (record: AnyRecord) => unknown;
-  /** Receives the awaited result of `process`. */
-  readonly onResult: (result: unknown) => void;
   /** Handles an error from `process`. Throws unless the record is skipped. */
   readonly onError: (error: unknown, record: AnyRecord, cause: Cause) => void;
   processedRecords: number;
@@ -223,7 +221,7 @@ export class StepQueue {
       if (isPromise(result)) {
         this.#listed ??= [];
         this.#listed.push(this.#await(stepOf(node, record, cause), result));
-      } else if (typeof result === 'object') node.onResult(result);
+      }
     } catch (error) {
       node.onError(error, record, cause);
     } finally {
@@ -242,7 +240,6 @@ export class StepQueue {
     try {
       const result = stepOfCall.run(step, step.node.process, step.record);
       if (isPromise(result)) return void this.#await(step, result);
-      step.node.onResult(result);
       step.state = 'done';
     } catch (error) {
       step.state = 'failed';
@@ -263,10 +260,7 @@ export class StepQueue {
     step.state = 'called';
     step.node.openCalls++;
     promise.then(
-      (result) => {
-        settle('done');
-        step.node.onResult(result);
-      },
+      () => settle('done'),
       (error) => settle('failed', error),
     );
     return step;

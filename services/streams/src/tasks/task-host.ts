@@ -1,5 +1,4 @@
 import type { SerializeContext } from '@naru/client';
-import type { ObservableResults } from '@naru/client/internal';
 import type { ErrorHandlers } from './failures.ts';
 import type { SourceRecord } from './record-queue.ts';
 
@@ -51,7 +50,6 @@ export interface TaskHost {
   readonly isTurnOver?: () => boolean;
   /** The same for work between promises, which resumes in a later turn of the event loop. */
   readonly turnIfDue?: () => Promise<void> | undefined;
-  readonly observables?: Pick<ObservableResults, 'check'>;
   /** True from the call of `close`. */
   isClosing?(): boolean;
   /** Whether the offsets of a task may go back to records that have had some of their effects. */

@@ -1,6 +1,4 @@
-import process from 'node:process';
 import type { ClientLogger } from '@naru/client';
-import { ObservableResults } from '@naru/client/internal';
 import { Fifo } from '@naru/runtime';
 import { isSetting } from '../application/settings.ts';
 import { isPromise } from '../awaitable.ts';
@@ -101,7 +99,6 @@ export class TopologyTestDriver {
     this.#cacheMaxBytes = cacheMaxBytes;
     this.#isFlushDue = flush === undefined || flush === 'each-record' ? undefined : flushesOf(flush);
     const warn: TaskHost['warn'] = (fields, message) => (logger || undefined)?.warn(fields, message);
-    const error: TaskHost['warn'] = logger === undefined ? (_, message) => process.emitWarning(message) : warn;
     const host: TaskHost = {
       applicationId,
       taskId: '0_0',
@@ -112,7 +109,6 @@ export class TopologyTestDriver {
       now: () => this.#wallClockTime,
       wake: () => this.#wake(),
       warn,
-      observables: new ObservableResults({ error }, () => 0),
       isClosing: () => this.#isClosed,
     };
     const { nodes, globals } = topology;

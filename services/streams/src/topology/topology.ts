@@ -1,5 +1,5 @@
 import { TopologyError } from '../errors.ts';
-import { checked, reportOption } from '../option-checks.ts';
+import { checked } from '../option-checks.ts';
 import { withoutWindow } from '../serialization/windowed-serdes.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import { checkCount, checkSource, checkTopicName } from './checks.ts';
@@ -92,7 +92,7 @@ export class Topology {
     checkTopicName('The name of a store', store.name);
     // A definition may have members of its own, but these two would look as if they had an effect.
     for (const [given, meant] of Object.entries({ caching: 'isCached', logging: 'isLogged' }))
-      if (given in store) reportOption(`The store ${store.name} has no option '${given}': use '${meant}'`);
+      if (given in store) throw new TopologyError(`The store ${store.name} has no option '${given}': use '${meant}'`);
     const known = this.#stores.get(store.name);
     if (known !== undefined && known !== store)
       throw new TopologyError(`A different StateStore has already been added with the name ${store.name}`);

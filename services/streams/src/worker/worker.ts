@@ -1,5 +1,5 @@
 import { Client, type ConsumerRecord } from '@naru/client';
-import { EventLoopShare, ObservableResults } from '@naru/client/internal';
+import { EventLoopShare } from '@naru/client/internal';
 import { sleep, type Timer } from '@naru/runtime';
 import type { Membership, MembershipListener, TaskAssignment } from '../assignment/member.ts';
 import { type Metric, metricsOf, timings } from '../metrics/metric.ts';
@@ -39,7 +39,6 @@ export class Worker implements MembershipListener {
   readonly #commits: Commits;
   readonly #share: EventLoopShare;
   readonly #processed: Sensor;
-  readonly #observables: ObservableResults;
   readonly #checkClock: () => void;
   #hosts: TaskAssignment['hosts'] = new Map();
   /** Undefined if the tasks have changed since the last report. */
@@ -64,13 +63,11 @@ export class Worker implements MembershipListener {
       return isOver;
     };
     const plan = orderPlan(context.topology, settings.applicationId);
-    this.#observables = new ObservableResults(logger, () => runtime.clock.monotonicMs());
     const host = {
       applicationId: settings.applicationId,
       handlers: settings,
       maxTimestampAhead: settings.maxTimestampAhead,
       mergedTopics: plan,
-      observables: this.#observables,
       isClosing: () => isClosing(context),
       turnIfDue: () => this.#share.turnIfDue(),
       mayRewind: !settings.isExactlyOnce,
@@ -299,12 +296,10 @@ export class Worker implements MembershipListener {
 
   #problems(): Problem[] {
     const stuck = this.#tasks.running.filter(({ isStuck }) => isStuck);
-    const { reason } = this.#observables;
     const cause = 'a promise has not settled for max.poll.interval.ms';
     return [
       ...stuck.map(({ id }) => ({ taskId: id, reason: `task ${id} is stuck: ${cause}` })),
       ...this.#order.problems,
-      ...(reason === undefined ? [] : [{ reason }]),
     ];
   }
 }
