@@ -27,7 +27,6 @@ builder
 await using app = new Streams(builder.build(), {
   applicationId: 'orders-with-customers',
   bootstrapServers,
-  processingGuarantee: 'exactly_once_v2',
   instanceId: member,
   // A malformed order is logged and skipped. By default it would stop the application.
   onDeserializationError: 'skip',

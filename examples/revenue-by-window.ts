@@ -34,7 +34,6 @@ builder
 await using app = new Streams(builder.build(), {
   applicationId: 'revenue-by-window',
   bootstrapServers,
-  processingGuarantee: 'exactly_once_v2',
   instanceId: member,
   applicationServer: `localhost:${port}`,
   onDeserializationError: 'skip',

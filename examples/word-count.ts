@@ -25,7 +25,6 @@ builder
 await using app = new Streams(builder.build(), {
   applicationId: 'word-count',
   bootstrapServers,
-  processingGuarantee: 'exactly_once_v2',
   // An instance that restarts with the same id regains its tasks immediately, even after a kill -9.
   instanceId: member,
 });

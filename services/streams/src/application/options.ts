@@ -9,7 +9,10 @@ export type ErrorAction = 'replace-thread' | 'stop-client' | 'stop-application';
 export interface StreamsOptions extends ClientOptions, ErrorHandlers {
   /** Identifies the application on all of its instances. Used as the group id and as the prefix of internal topics. */
   readonly applicationId: string;
-  /** With `exactly_once_v2`, results, stores and offsets are committed atomically. Default: `at_least_once`. */
+  /**
+   * With `exactly_once_v2`, results, stores and offsets are committed atomically. It is the default for a topology with
+   * a changelog, or with a store after a repartition topic. For other topologies, the default is `at_least_once`.
+   */
   readonly processingGuarantee?: 'at_least_once' | 'exactly_once_v2' | undefined;
   /**
    * Makes this instance a static member. If it restarts within 45 seconds, even after being killed, it resumes its
@@ -17,7 +20,10 @@ export interface StreamsOptions extends ClientOptions, ErrorHandlers {
    * immediately when the instance is closed, and after 45 seconds when it is killed.
    */
   readonly instanceId?: string | undefined;
-  /** The interval between commits. Default: 30 s, or 100 ms with `exactly_once_v2`. */
+  /**
+   * The interval between commits. Default: 30 s, or with `exactly_once_v2` 100 ms and up to 2 s in a backlog. If
+   * `exactly_once_v2` applies by default, the option can only shorten these intervals.
+   */
   readonly commitInterval?: Duration | undefined;
   /** The state directory of this instance, or `false` to keep stores in memory. Default: a temporary directory. */
   readonly stateDir?: string | false | undefined;

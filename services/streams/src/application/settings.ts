@@ -110,10 +110,16 @@ const defaults = {
   producer: {},
 };
 
+/** The default intervals between transactions. In a backlog, throughput matters more than the delay of results. */
+export const transactionalCommitMs = { usual: 100, inBacklog: 2_000 };
+
 /** The validated options of an application. Durations are in milliseconds. */
 export type Settings = Partial<Values> &
   Pick<Values, keyof typeof defaults | 'applicationId' | 'commitInterval'> & {
+    /** Unless `processingGuarantee` is given, this is false until `withDefaultGuarantee` has seen the topology. */
     readonly isExactlyOnce: boolean;
+    /** The longest interval between commits while a task has a backlog. */
+    readonly backlogCommitInterval: number;
     /** The SDK validates these options. */
     readonly client: ClientOptions;
     /** The keys of a properties file that have no effect. */
@@ -146,8 +152,10 @@ export function settingsOf(options: object): Settings {
     throw new TopologyError("Streams needs an 'applicationId' of letters, digits, '.', '_' and '-'");
   if (problems.length > 0) throw new ConfigError(problems.join('; '));
   const isExactlyOnce = own.processingGuarantee === 'exactly_once_v2';
-  const derived = { applicationId, isExactlyOnce, client, withoutEffect: shared.withoutEffect };
-  return { ...defaults, commitInterval: isExactlyOnce ? 100 : 30_000, ...own, ...derived };
+  const { usual, inBacklog } = isExactlyOnce ? transactionalCommitMs : { usual: 30_000, inBacklog: 30_000 };
+  const backlogCommitInterval = (own.commitInterval as number | undefined) ?? inBacklog;
+  const derived = { applicationId, isExactlyOnce, backlogCommitInterval, client, withoutEffect: shared.withoutEffect };
+  return { ...defaults, commitInterval: usual, ...own, ...derived };
 }
 
 /** Whether an application or its clients have a setting with this name, or the name is in Java's dotted form. */

@@ -16,11 +16,12 @@ import type { Topology } from '../topology/topology.ts';
 import type { RestoreProgress, ThreadContext } from '../worker/thread-context.ts';
 import { Worker } from '../worker/worker.ts';
 import { lockStateDirectory, startCleanup } from './directory.ts';
+import { withDefaultGuarantee } from './guarantee.ts';
 import { InstanceStores } from './instance-stores.ts';
 import { warnOfMissingOutputs } from './missing-outputs.ts';
 import type { StreamsOptions, StreamsProperties } from './options.ts';
+import { refuseRenamedTopics } from './renamed-topics.ts';
 import { type Settings, settingsOf } from './settings.ts';
-import { warnOfUnusedChangelogs } from './unused-changelogs.ts';
 
 /** The lifecycle state of an application. It remains `running` during a rebalance; see `Streams.tasks`. */
 export type StreamsState = 'created' | 'starting' | 'running' | 'closed' | 'failed';
@@ -65,7 +66,8 @@ export interface StreamsCloseOptions {
  */
 export class Streams {
   readonly #source: Topology | URL;
-  readonly #settings: Settings;
+  /** The guarantee is final once the topology is known. */
+  #settings: Settings;
   readonly #runtime: ThreadContext['runtime'];
   readonly #logger: ClientLogger;
   readonly #events = new EventEmitter();
@@ -90,7 +92,7 @@ export class Streams {
     if (topology instanceof URL) forThreads(settings);
     else if (!Array.isArray(topology?.nodes))
       throw new TopologyError('Streams requires a topology: pass the result of builder.build()');
-    else if (settings.threads === 1) this.#stores = new InstanceStores(topology, settings, () => this.#threads);
+    else if (settings.threads === 1) this.#adopt(topology);
     else
       throw new ConfigError(
         "'threads' needs the topology as a module: new Streams(new URL('./topology.ts', import.meta.url), …)",
@@ -135,7 +137,8 @@ export class Streams {
 
   /**
    * Joins the application's group, and resolves when the tasks of this instance are ready. Throws if topics are
-   * missing, if joined topics are not co-partitioned, or if the state directory cannot be used.
+   * missing, if joined topics are not co-partitioned, if a renamed store would start empty, if the application may not
+   * use transactions, or if the state directory cannot be used.
    */
   async start(): Promise<void> {
     if (this.#state !== 'created')
@@ -226,11 +229,16 @@ export class Streams {
     return [...(this.#supervisor?.live ?? [])];
   }
 
+  #adopt(topology: Topology): void {
+    this.#settings = withDefaultGuarantee(this.#settings, topology);
+    this.#stores = new InstanceStores(topology, this.#settings, () => this.#threads);
+  }
+
   async #run(onRunning: () => void): Promise<void> {
     const source = this.#source;
     const module = source instanceof URL ? await import(/* webpackIgnore: true */ source.href) : {};
     const topology = source instanceof URL ? await topologyOf(source.href, module) : source;
-    this.#stores ??= new InstanceStores(topology, this.#settings, () => this.#threads);
+    if (this.#stores === undefined) this.#adopt(topology);
     const directory = lockStateDirectory(this.#settings, randomUuid(this.#runtime.random), this.#logger);
     try {
       if (!this.#isClosing) await this.#prepare(topology, withExports(this.#settings, module));
@@ -247,9 +255,9 @@ export class Streams {
     });
     const prepare = async (): Promise<void> => {
       const admin = client.admin();
+      await refuseRenamedTopics(client, admin, topology, settings.applicationId);
       const counts = await prepareTopics(admin, topology, settings.applicationId, settings.replicationFactor);
       this.#stores?.layOut(counts);
-      await warnOfUnusedChangelogs(admin, settings.applicationId, counts, this.#logger);
       await warnOfMissingOutputs(admin, topology, settings, this.#logger);
     };
     // Neither a call nor the close of its connection ends quickly if the broker is silent.

@@ -1,7 +1,6 @@
 import { TopologyError } from '../errors.ts';
 import type { Aggregator } from '../operators/aggregate.ts';
 import type { Joiner } from '../operators/joins.ts';
-import { resultOf } from '../operators/result.ts';
 import type { KeyValue, ValueMapper } from '../operators/stateless.ts';
 import * as stateless from '../operators/stateless.ts';
 import type { SessionWindows, SlidingWindows, TimeWindows } from '../operators/windows.ts';
@@ -10,6 +9,7 @@ import type { StreamRecord, Windowed } from '../record.ts';
 import type { TopicOf } from '../topology/node.ts';
 import type { ConnectedStores, StoreList } from '../topology/options.ts';
 import type { Awaitable, ProcessorSupplier } from '../topology/processor.ts';
+import { resultOf } from '../topology/result.ts';
 import type { Cogrouped, Cogrouping, Grouping, Reducer, SessionAggregators, SessionMerger } from './aggregates.ts';
 import { aggregated, aggregatedTogether, byKey, counted, reduced, type StreamGroup } from './aggregates.ts';
 import { type Branches, type BranchStreams, branched } from './branches.ts';

@@ -40,7 +40,7 @@ export class ProgressLookup {
   /** Returns the input partitions that their tasks have committed up to an open transaction. */
   async atOpenTransactions(tasks: readonly PlannedTask[], seen: Observation): Promise<TopicPartition[]> {
     const { isExactlyOnce, consumer } = this.#context.settings;
-    if (!isExactlyOnce && consumer.isolationLevel !== 'read_committed') return [];
+    if (!isExactlyOnce && consumer.isolationLevel === 'read_uncommitted') return [];
     const inputs = tasks.flatMap(({ partitions }) => partitions).filter(({ topic }) => !this.#plan.has(topic));
     const stableEnds = await this.#endsOf(inputs, 'read_committed');
     return inputs.filter((place) => {

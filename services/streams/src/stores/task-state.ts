@@ -124,7 +124,9 @@ export class TaskState {
   /** The next offset of the changelog, as committed. */
   position(store: string, partition = 0): Omit<ChangelogPosition, 'store' | 'partition'> | undefined {
     const found = this.#options.storage.positions.find((one) => one.store === store && one.partition === partition);
-    return found && { offset: found.offset, topicId: found.topicId, clusterId: found.clusterId };
+    if (found === undefined) return undefined;
+    const { store: _store, partition: _partition, ...position } = found;
+    return position;
   }
 
   /**
@@ -137,9 +139,17 @@ export class TaskState {
     this.#options.storage.commit(positions);
   }
 
-  /** Deletes all rows and positions. Stores that `store` returned earlier must no longer be used. */
-  wipe(): void {
-    this.#options.storage.wipe();
+  /**
+   * Deletes the rows and positions of these stores, or of all. Stores that `store` returned earlier must no longer be
+   * used.
+   */
+  wipe(stores?: readonly string[]): void {
+    const { storage } = this.#options;
+    if (stores === undefined) storage.wipe();
+    else {
+      for (const store of stores) storage.forget(store);
+      storage.commit([]);
+    }
     this.#committedStores.clear();
     this.#cache.bytes = 0;
     this.#openAll();

@@ -154,8 +154,10 @@ export class ActiveTask {
       const changelog = this.changelogs.get(input.place.topic);
       if (changelog?.isInput) changelog.position = Number(offset);
     }
-    if (offsets.length > 0 || this.state.uncommittedBytes > 0)
+    if (offsets.length > 0 || this.state.uncommittedBytes > 0) {
+      for (const changelog of this.changelogs.values()) changelog.completeAtMs = this.#context.runtime.clock.wallMs();
       this.state.commit(Array.from(this.changelogs.values(), positionOf));
+    }
     this.hasSent = false;
     this.#hasProcessed = false;
   }

@@ -10,10 +10,12 @@ import {
 } from '@naru/client';
 import { EventLoopShare } from '@naru/client/internal';
 import { sleep } from '@naru/runtime';
+import { StateDirectoryError } from '../stores/engine/errors.ts';
 import { RetriedError } from '../tasks/failure-handling.ts';
 import { isRecoverable } from './recoverable-errors.ts';
 import type { ChangelogBounds, ReadChangelog, Restoration } from './restoration.ts';
 import { isClosing, type ThreadContext, turnMs } from './thread-context.ts';
+import { tombstoneRetentions } from './tombstones.ts';
 
 /** A poll that finds only transaction markers does not return early, and a changelog often ends with a marker. */
 const pollMs = { restoring: 20, following: 200 };
@@ -49,6 +51,8 @@ export class ChangelogReader {
   readonly #restorations = new Map<Restoration, number>();
   readonly #readings = new Map<string, Reading>();
   readonly #reported = new WeakMap<ReadChangelog, number>();
+  /** The positions after the previous poll. */
+  readonly #positions = new WeakMap<ReadChangelog, number>();
   #isReading = false;
   #savedAtMs = 0;
 
@@ -102,16 +106,20 @@ export class ChangelogReader {
   async #boundsOf({ parts: { partitions }, committed }: Restoration): Promise<ChangelogBounds[]> {
     if (partitions.length === 0) return [];
     const places = partitions.map(({ topic, partition }) => ({ topic, partition }));
+    const names = [...new Set(places.map(({ topic }) => topic))];
+    const atMs = this.#context.runtime.clock.wallMs();
     const [beginnings, ends] = await Promise.all([this.#ends.beginningOffsets(places), this.#ends.endOffsets(places)]);
-    const [topics, { clusterId }] = await Promise.all([
-      this.#admin.describeTopics([...new Set(places.map(({ topic }) => topic))]).orThrow(),
+    const [topics, { clusterId }, retentions] = await Promise.all([
+      this.#admin.describeTopics(names).orThrow(),
       this.#admin.describeCluster(),
+      tombstoneRetentions(this.#admin, names),
     ]);
     return partitions.map((one, index) => {
       const [beginning, end] = [Number(beginnings[index]?.offset), Number(ends[index]?.offset)];
       const limit = one.isInput ? Number(committed.find(({ topic }) => topic === one.topic)?.offset ?? 0) : end;
       const { topicId } = topics.find(({ name }) => name === one.topic) as TopicDescription;
-      return { ...one, clusterId, topicId, beginning, end: Math.max(beginning, Math.min(end, limit)) };
+      const bounds = { beginning, end: Math.max(beginning, Math.min(end, limit)), atMs };
+      return { ...one, ...bounds, clusterId, topicId, tombstoneMs: retentions.get(one.topic) as number };
     });
   }
 
@@ -158,27 +166,49 @@ export class ChangelogReader {
     const lagging = [...this.#restorations.keys()].filter(({ isCaughtUp }) => !isCaughtUp);
     const global: ConsumerRecord[] = [];
     let reading: Reading | undefined;
-    for (const record of await this.#consumer.poll(lagging.length > 0 ? pollMs.restoring : pollMs.following)) {
+    const records = await this.#consumer.poll(lagging.length > 0 ? pollMs.restoring : pollMs.following);
+    const wallMs = this.#context.runtime.clock.wallMs();
+    for (const record of records) {
       if (reading?.changelog.topic !== record.topic || reading.changelog.partition !== record.partition)
         reading = this.#readings.get(keyOf(record));
       if (reading?.restoration.parts.kind === 'global') global.push(record);
-      else reading?.restoration.apply(reading.changelog, record);
+      else if (reading !== undefined && this.#mayGoOn(reading, record.offset, wallMs))
+        reading.restoration.apply(reading.changelog, record);
+      else reading = undefined;
     }
     // Only these records reach the application's functions. Other readings could begin again during a pause.
     for (const record of global) {
       if (share.remainingMs <= 0) await share.turn(turnMs);
       if (isClosing(this.#context)) return;
       reading = this.#readings.get(keyOf(record));
-      reading?.restoration.apply(reading.changelog, record);
+      if (reading !== undefined && this.#mayGoOn(reading, record.offset, wallMs))
+        reading.restoration.apply(reading.changelog, record);
     }
     for (const one of this.#readings.values()) {
       const { restoration, changelog } = one;
       if (changelog.isInput && changelog.position >= changelog.end) this.#consumer.pause([changelog]);
-      restoration.advance(changelog, Number(await this.#consumer.position(changelog)));
+      const position = await this.#consumer.position(changelog);
+      if (this.#readings.get(keyOf(changelog)) !== one || !this.#mayGoOn(one, position, wallMs)) continue;
+      restoration.advance(changelog, Number(position));
+      // Only a position that has moved proves that the lag is recent.
+      const hasMoved = changelog.position !== (this.#positions.get(changelog) ?? changelog.start);
+      if (hasMoved && this.#consumer.currentLag(changelog) === 0n) changelog.completeAtMs = wallMs;
+      this.#positions.set(changelog, changelog.position);
       this.#report(one);
     }
     this.#maintain();
     if (lagging.some(({ isCaughtUp }) => isCaughtUp)) this.#listener.wake();
+  }
+
+  /** Begins again if the reader has been cut off for so long that it may miss deletions before this offset. */
+  #mayGoOn({ restoration, changelog }: Reading, offset: bigint, wallMs: number): boolean {
+    if (!restoration.mayMissTombstones(changelog, Number(offset), wallMs)) return true;
+    const finding = `may lack deletions that compaction has removed from ${changelog.topic}`;
+    // Global stores are in use, so they cannot be wiped until the thread restarts.
+    if (restoration.parts.kind === 'global')
+      throw new StateDirectoryError('damaged', `The store ${changelog.store}`, finding);
+    this.#beginAgain(restoration);
+    return false;
   }
 
   #maintain(): void {

@@ -1,4 +1,4 @@
-import type { Client, Consumer } from '@naru/client';
+import { type Client, type Consumer, TransactionAbortableError } from '@naru/client';
 import { EventLoopShare } from '@naru/client/internal';
 import { sleep } from '@naru/runtime';
 import { nameOf } from '../application/plan.ts';
@@ -18,6 +18,8 @@ const drainPollMs = 5;
 const flushMsMax = 250;
 /** How often an awaited task commits with at-least-once. In a backlog, it depends on a commit's duration. */
 const reportMs = { min: 100, max: 5_000, perCommitMs: 20 };
+/** In a backlog, the interval grows until commits take only this share of the time. */
+const commitShare = 0.02;
 /** A partition with this lag has a backlog, rather than a fetch in progress. */
 const backlogMin = 100;
 
@@ -38,6 +40,9 @@ export class Commits {
   #output: Output;
   #status: 'new' | 'ready' | 'abandoned' = 'new';
   #committedAtMs: number;
+  /** When the tasks stopped taking records for the next regular commit, and for how long they did for the last one. */
+  #dueAtMs: number | undefined;
+  #commitMs = 0;
   #flushedAtMs = 0;
 
   constructor(context: ThreadContext, client: Client, consumer: Consumer) {
@@ -61,7 +66,7 @@ export class Commits {
   async start(): Promise<void> {
     if (this.#status === 'abandoned') {
       await this.#output.close();
-      this.#output = new Output(this.#context, this.#client);
+      this.#output = new Output(this.#context, this.#client, this.#output.nextTimeoutMs);
     }
     await this.#output.start();
     this.#status = 'ready';
@@ -71,7 +76,7 @@ export class Commits {
   /** Abandons everything that was sent since the last commit. */
   abandon(): void {
     this.#status = 'abandoned';
-    this.#output.isAbandoned = true;
+    this.#output.abandon();
   }
 
   /** Sends the records that the tasks wrote during their turns. */
@@ -91,10 +96,11 @@ export class Commits {
   }
 
   async commitIfDue(tasks: readonly ActiveTask[]): Promise<void> {
-    const { commitInterval, isExactlyOnce } = this.#context.settings;
+    const { isExactlyOnce } = this.#context.settings;
     const isLarge =
       sum(tasks, ({ state, isDraining }) => (isDraining ? 0 : state.uncommittedBytes)) > uncommittedBytesMax;
-    const isDue = isLarge || this.#nowMs() - this.#committedAtMs >= commitInterval;
+    const isDue = isLarge || this.#nowMs() - this.#committedAtMs >= this.#intervalMs(tasks);
+    if (isDue) this.#dueAtMs ??= this.#nowMs();
     for (const active of tasks) {
       const isOverfull = active.outbox.length > outboxRecordsMax;
       active.isDraining ||= isDue || active.task.running.isCommitRequested || isOverfull;
@@ -108,6 +114,10 @@ export class Commits {
     } finally {
       // Measure the interval from the end of the commit, so that slow commits still leave time for records.
       if (isDue) this.#committedAtMs = this.#nowMs();
+      if (this.#dueAtMs !== undefined && !tasks.some(({ isDraining }) => isDraining)) {
+        this.#commitMs = this.#nowMs() - this.#dueAtMs;
+        this.#dueAtMs = undefined;
+      }
     }
   }
 
@@ -131,6 +141,12 @@ export class Commits {
     return this.#output.close();
   }
 
+  #intervalMs(tasks: readonly ActiveTask[]): number {
+    const { commitInterval, backlogCommitInterval } = this.#context.settings;
+    const longMs = Math.min(backlogCommitInterval, this.#commitMs / commitShare);
+    return longMs > commitInterval && tasks.some(hasBacklog) ? longMs : commitInterval;
+  }
+
   /** The readers of merged topics learn the progress of these tasks from their commits. */
   #requestReports(awaited: readonly ActiveTask[]): void {
     const nowMs = this.#nowMs();
@@ -138,7 +154,7 @@ export class Commits {
       const { startMs, endMs = startMs } = this.#reports.get(active) ?? { startMs: 0 };
       if (active.isDraining || nowMs - endMs < reportMs.min) return false;
       const isEarly = nowMs - endMs < Math.min(reportMs.max, (endMs - startMs) * reportMs.perCommitMs);
-      return !isEarly || !active.inputs.some(({ lag = 0 }) => lag >= backlogMin);
+      return !isEarly || !hasBacklog(active);
     };
     for (const active of awaited.filter(isDue)) {
       active.isDraining = true;
@@ -151,6 +167,9 @@ export class Commits {
     const ready = await this.#flush(tasks);
     const holding = tasks.filter((active) => !ready.includes(active) && this.#isInTransaction(active));
     for (const active of holding) active.isDraining = true;
+    // After the rollback, the task sends only when it commits, so the others stop waiting for its promise.
+    if (holding.length > 0 && this.#output.hasExpired)
+      throw new TransactionAbortableError(`the transaction has expired during a call in task ${holding[0]?.id}`);
     if (holding.length > 0) return false;
     for (const active of ready) {
       active.isDraining = false;
@@ -190,6 +209,10 @@ export class Commits {
   #nowMs(): number {
     return this.#context.runtime.clock.monotonicMs();
   }
+}
+
+function hasBacklog({ inputs }: ActiveTask): boolean {
+  return inputs.some(({ lag = 0 }) => lag >= backlogMin);
 }
 
 function sum(tasks: readonly ActiveTask[], amount: (task: ActiveTask) => number): number {

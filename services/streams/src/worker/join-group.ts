@@ -20,7 +20,7 @@ export function join(
     probingRebalanceIntervalMs: settings.probingRebalanceInterval,
     consumer: {
       autoOffsetReset: 'earliest',
-      isolationLevel: 'read_uncommitted',
+      isolationLevel: 'read_committed',
       maxPollRecords: 1_000,
       ...settings.consumer,
       ...(isExactlyOnce ? { isolationLevel: 'read_committed' } : {}),

@@ -5,8 +5,11 @@ import {
   type OffsetToCommit,
   type Producer,
   RecordTooLargeError,
+  TransactionAbortableError,
   UnknownTopicOrPartitionError,
 } from '@naru/client';
+import { errorCodes } from '@naru/kafka-protocol';
+import { explainedStartError } from '../application/transaction-errors.ts';
 import { ProcessingError } from '../errors.ts';
 import type { TaskRecord } from '../tasks/task-host.ts';
 import type { ActiveTask } from './active-task.ts';
@@ -15,6 +18,8 @@ import type { ThreadContext } from './thread-context.ts';
 
 /** The transaction of a killed instance is aborted after this time. Until then, it blocks reads of later records. */
 const transactionTimeoutMs = 10_000;
+/** How fast and how far the timeout grows when transactions outlast it. The brokers' default limit is 15 minutes. */
+const timeoutGrowth = { factor: 8, maxMs: 900_000 };
 /** An upper bound on the overhead of a single-record batch, excluding key, value and headers. */
 const overheadBytes = 128;
 const abortMs = 1_000;
@@ -32,6 +37,8 @@ interface Rejection {
 export class Output {
   /** While this is set, an error says nothing about its record, which is processed again. */
   isAbandoned = false;
+  /** The transaction timeout for the object that replaces this one. */
+  nextTimeoutMs: number;
   readonly #producer: Producer;
   readonly #isExactlyOnce: boolean;
   readonly #now: () => number;
@@ -39,14 +46,25 @@ export class Output {
   /** The partition count of each topic. Cleared at each commit, because partitions can be added. */
   readonly #partitions = new Map<string, number>();
   readonly #rejections: Rejection[] = [];
-  #isInTransaction = false;
+  readonly #explain: (error: unknown) => Promise<unknown>;
+  readonly #monotonicMs: () => number;
+  readonly #leastTimeoutMs: number;
+  readonly #mayGrow: boolean;
+  /** Undefined outside of a transaction. */
+  #begunAtMs: number | undefined;
 
-  constructor({ settings, directory, thread, runtime }: ThreadContext, client: Client) {
+  constructor(context: ThreadContext, client: Client, timeoutMs = 0) {
+    const { settings, directory, thread, runtime } = context;
     const { applicationId, instanceId = directory.processId, isExactlyOnce, commitInterval, producer } = settings;
+    this.#leastTimeoutMs = Number(producer.transactionTimeoutMs ?? Math.max(transactionTimeoutMs, 2 * commitInterval));
+    this.#mayGrow = producer.transactionTimeoutMs === undefined;
+    this.nextTimeoutMs = Math.max(timeoutMs, this.#leastTimeoutMs);
     const transactional = {
       transactionalId: `${applicationId}-${instanceId}-${thread}`,
-      transactionTimeoutMs: Math.max(transactionTimeoutMs, 2 * commitInterval),
+      transactionTimeoutMs: this.nextTimeoutMs,
     };
+    this.#explain = (error) => explainedStartError(error, client, settings);
+    this.#monotonicMs = () => runtime.clock.monotonicMs();
     // With explicit idempotence, the SDK rejects weaker acks, with which a changelog could lose records.
     const defaults = { lingerMs: 10, batchSize: 131_072, enableIdempotence: true };
     this.#producer = client.producer({ ...defaults, ...(isExactlyOnce ? transactional : {}), ...producer });
@@ -55,9 +73,32 @@ export class Output {
     this.#recordBytesMax = Number(producer.maxRequestSize ?? 1_048_576) - overheadBytes;
   }
 
+  /** Whether the open transaction has outlasted its timeout. */
+  get hasExpired(): boolean {
+    return this.#openMs >= this.nextTimeoutMs;
+  }
+
+  get #openMs(): number {
+    return this.#begunAtMs === undefined ? 0 : this.#monotonicMs() - this.#begunAtMs;
+  }
+
   /** Ends any transaction that this thread left open, including one from before a kill -9. */
   async start(): Promise<void> {
-    if (this.#isExactlyOnce) await this.#producer.initTransactions();
+    if (!this.#isExactlyOnce) return;
+    await this.#producer.initTransactions().catch(async (error) => {
+      if (error.code !== errorCodes.INVALID_TRANSACTION_TIMEOUT || this.nextTimeoutMs <= this.#leastTimeoutMs)
+        throw await this.#explain(error);
+      this.nextTimeoutMs = Math.floor(this.nextTimeoutMs * 0.75);
+      throw new TransactionAbortableError('the brokers do not allow the longer transaction timeout');
+    });
+  }
+
+  /** A transaction that slow code has kept open for too long would expire again, so the next one gets more time. */
+  abandon(): void {
+    const { factor, maxMs } = timeoutGrowth;
+    if (!this.isAbandoned && this.#mayGrow && this.hasExpired)
+      this.nextTimeoutMs = Math.floor(Math.min(2 * this.#openMs, factor * this.nextTimeoutMs, maxMs));
+    this.isAbandoned = true;
   }
 
   /** Passes the outbox of a task to the producer. Waits while the producer's buffer is full. */
@@ -112,9 +153,9 @@ export class Output {
   }
 
   async #begin(): Promise<void> {
-    if (!this.#isExactlyOnce || this.#isInTransaction) return;
+    if (!this.#isExactlyOnce || this.#begunAtMs !== undefined) return;
     await this.#producer.beginTransaction();
-    this.#isInTransaction = true;
+    this.#begunAtMs = this.#monotonicMs();
   }
 
   async #commitTransaction(offsets: readonly OffsetToCommit[], consumer: Consumer): Promise<void> {
@@ -129,7 +170,7 @@ export class Output {
       await this.check();
       throw error;
     }
-    this.#isInTransaction = false;
+    this.#begunAtMs = undefined;
   }
 
   /** Sends records up to the first one whose topic is not known yet, and returns its index. */
@@ -161,7 +202,10 @@ export class Output {
     const sent = { topic, partition, key, value, timestamp, headers: headers.length === 0 ? undefined : headers };
     this.#producer.send(sent, (error, metadata) => {
       if (error !== null) this.#rejections.push({ task, record, error });
-      else if (changelog !== undefined) changelog.position = Math.max(changelog.position, Number(metadata?.offset) + 1);
+      else if (changelog !== undefined) {
+        changelog.position = Math.max(changelog.position, Number(metadata?.offset) + 1);
+        changelog.isAtMarker = this.#isExactlyOnce;
+      }
     });
   }
 

@@ -4,6 +4,8 @@ import type { SourceRecord } from '../tasks/record-queue.ts';
 
 /** The metadata of the offsets that `kafka-streams-application-reset` commits. */
 const resetMetadata = 'application reset';
+/** A reader that is running may pause for this long, so that a very short `delete.retention.ms` cannot stall it. */
+const pauseMs = 60_000;
 
 /** A partition from which a store is restored. */
 export interface ChangelogPartition extends TopicPartition {
@@ -18,11 +20,17 @@ export interface ChangelogBounds extends ChangelogPartition {
   readonly topicId: string;
   readonly beginning: number;
   readonly end: number;
+  /** The wall-clock time at which the bounds were requested. */
+  readonly atMs: number;
+  /** Compaction can remove a tombstone after this time. */
+  readonly tombstoneMs: number;
 }
 
 export interface ReadChangelog extends ChangelogBounds {
   readonly start: number;
   position: number;
+  completeAtMs: number;
+  isAtMarker: boolean;
 }
 
 export interface RestorationParts {
@@ -57,7 +65,8 @@ export class Restoration {
 
   /**
    * Resumes from the positions of the stores. If the stores do not match a changelog, for example because the topic was
-   * recreated or the cluster was restored, wipes them and returns that changelog.
+   * recreated or the cluster was restored, wipes them and returns that changelog. The same applies to a single store
+   * that is so old that compaction may have removed tombstones after its position.
    */
   begin(bounds: readonly ChangelogBounds[]): ChangelogBounds | undefined {
     const { state } = this.parts;
@@ -65,14 +74,37 @@ export class Restoration {
       const kept = state.position(store, partition);
       if (kept === undefined) return false;
       const isSameLog = kept.topicId === topicId && (kept.clusterId ?? clusterId) === clusterId;
-      return !isSameLog || kept.offset < beginning || kept.offset > end;
+      return !isSameLog || nextChangeOf(kept) < beginning || kept.offset > end;
+    });
+    const outdated = bounds.filter(({ store, partition, end, atMs, tombstoneMs }) => {
+      const kept = state.position(store, partition);
+      return kept !== undefined && nextChangeOf(kept) < end && atMs - (kept.completeAtMs ?? 0) >= tombstoneMs;
     });
     if (misfit !== undefined || this.#isReset()) state.wipe();
+    else if (outdated.length > 0) state.wipe(outdated.map(({ store }) => store));
     this.changelogs = bounds.map((changelog) => {
-      const start = state.position(changelog.store, changelog.partition)?.offset ?? changelog.beginning;
-      return { ...changelog, start, position: start };
+      const { store, partition, beginning, end, atMs } = changelog;
+      const { offset = 0, completeAtMs = atMs, isAtMarker = false } = state.position(store, partition) ?? {};
+      const start = Math.max(offset, beginning);
+      return {
+        ...changelog,
+        start,
+        position: start,
+        completeAtMs: start >= end ? atMs : completeAtMs,
+        isAtMarker: isAtMarker && start === offset,
+      };
     });
-    return misfit;
+    return misfit ?? outdated[0];
+  }
+
+  /**
+   * Whether the offsets up to `next`, for which no record has arrived, may have held tombstones. A store that is being
+   * filled from the beginning is exempt, because it would otherwise begin again forever.
+   */
+  mayMissTombstones(changelog: ReadChangelog, next: number, nowMs: number): boolean {
+    const { position, isAtMarker, start, beginning, end, completeAtMs, tombstoneMs } = changelog;
+    if (Math.min(next, changelog.isInput ? end : next) <= position + Number(isAtMarker)) return false;
+    return (start > beginning || position >= end) && nowMs - completeAtMs >= Math.max(tombstoneMs, pauseMs);
   }
 
   apply(changelog: ReadChangelog, record: SourceRecord): void {
@@ -89,6 +121,8 @@ export class Restoration {
     const reached = changelog.isInput ? Math.min(position, changelog.end) : position;
     if (reached <= changelog.position) return;
     changelog.position = reached;
+    changelog.isAtMarker = false;
+    if (reached >= changelog.end) changelog.completeAtMs = Math.max(changelog.completeAtMs, changelog.atMs);
     this.#isSaved = false;
   }
 
@@ -109,6 +143,12 @@ export class Restoration {
   }
 }
 
-export function positionOf({ store, partition, clusterId, topicId, position }: ReadChangelog): ChangelogPosition {
-  return { store, partition, clusterId, topicId, offset: position };
+export function positionOf(changelog: ReadChangelog): ChangelogPosition {
+  const { store, partition, clusterId, topicId, position, completeAtMs, isAtMarker } = changelog;
+  return { store, partition, clusterId, topicId, offset: position, completeAtMs, isAtMarker };
+}
+
+/** The first offset that can hold a change that the store lacks. */
+function nextChangeOf({ offset, isAtMarker }: Pick<ChangelogPosition, 'offset' | 'isAtMarker'>): number {
+  return isAtMarker ? offset + 1 : offset;
 }

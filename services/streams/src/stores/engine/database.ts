@@ -21,6 +21,10 @@ export interface ChangelogPosition {
   readonly topicId: string;
   /** A restored cluster has the same topic ids, but other records after its point. Earlier releases omit this id. */
   readonly clusterId?: string | undefined;
+  /** The wall-clock time at which the store was last known to lack no record of the changelog. */
+  readonly completeAtMs?: number | undefined;
+  /** True if the offset is that of the marker of the task's own transaction, and so cannot hold a change. */
+  readonly isAtMarker?: boolean | undefined;
 }
 
 /** Identifies the store that a table belongs to. Ids are never reused. */

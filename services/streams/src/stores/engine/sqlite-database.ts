@@ -107,6 +107,11 @@ export class SqliteDatabase implements Database {
     if (row === undefined) throw new ChecksumError('its checkpoint is missing');
     this.checkpoint = JSON.parse(row.value.toString());
     for (const { id } of this.checkpoint.tables) this.#tables.set(id, new SqliteTable(this.#file, id));
+    const { positions } = this.checkpoint;
+    if (positions.every(({ completeAtMs }) => completeAtMs !== undefined)) return;
+    // Releases before 0.10.0 store no time. That of the files must be kept now, because opening them changes it.
+    const completeAtMs = this.#files.lastUsedMs();
+    this.write({ ...this.checkpoint, positions: positions.map((one) => ({ completeAtMs, ...one })) }, new Map());
   }
 
   #commit(checkpoint: Checkpoint): void {

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -119,10 +119,13 @@ test('reads a directory of format 1', () => {
     mkdirSync(dirname(join(path, name)), { recursive: true });
     writeFileSync(join(path, name), hex, 'hex');
   }
+  utimesSync(join(path, '0_0', 'offset-sum'), 7, 7);
   const directory = lock();
   expect([directory.processId, directory.offsetSums().get('0_0')]).toEqual(['old', 2]);
+  // The age of the files is that of the state, even after they were opened.
+  directory.openTask('0_0').close();
   const { state, store } = new ActiveState(window('s', text, { size: 1, retention: 10 }), directory.openTask('0_0'));
-  expect(state.position('s')).toEqual({ offset: 2, topicId: 't' });
+  expect(state.position('s')).toEqual({ offset: 2, topicId: 't', completeAtMs: 7_000 });
   // The file also has a window at 0, which has expired.
   expect([...store.fetchAll({ from: 0, to: 99 })]).toEqual([
     { key: { key: 'a', window: { start: 20, end: 21 } }, value: 'v20', timestamp: 20 },

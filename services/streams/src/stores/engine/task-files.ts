@@ -1,4 +1,4 @@
-import { closeSync, constants, existsSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, constants, existsSync, openSync, readFileSync, rmSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** The files in the folder of a task. */
@@ -22,6 +22,11 @@ export class TaskFiles {
       // Without the hint, a task may be assigned to another instance. That costs time but loses no state.
       return undefined;
     }
+  }
+
+  /** When the task was last opened or committed, or 0 if that is unknown. */
+  lastUsedMs(): number {
+    return Math.floor(statSync(this.#offsetSum, { throwIfNoEntry: false })?.mtimeMs ?? 0);
   }
 
   /** Overwrites in place, so that a reader never finds the file empty. */

@@ -59,8 +59,8 @@ export class TaskStorage {
   /** Atomically writes the changes and these positions. Other positions are unchanged. */
   commit(positions: readonly ChangelogPosition[]): void {
     const merged = new Map<string, ChangelogPosition>();
-    for (const { store, partition, offset, topicId, clusterId } of [...this.#positions, ...positions])
-      merged.set(`${partition} ${store}`, { store, partition, offset, topicId, clusterId });
+    for (const position of [...this.#positions, ...positions])
+      merged.set(`${position.partition} ${position.store}`, { ...position });
     const tables = [...this.#tables];
     const checkpoint: Checkpoint = {
       positions: [...merged.values()],

@@ -8,7 +8,7 @@ const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
 const put = (rows: Rows, key: string, value = key): void => rows.set(bytes(key), { value: bytes(value), timestamp: 1 });
 const contentOf = (rows: Rows): [string, string][] =>
   Array.from(rows.range({}), ([key, { value }]) => [key.toString('latin1'), value.toString('latin1')]);
-const position = (store: string, offset: number) => ({ store, partition: 0, offset, topicId: 't' });
+const position = (store: string, offset: number) => ({ store, partition: 0, offset, topicId: 't', completeAtMs: 5 });
 
 /**
  * The behaviour of `TaskStorage`. `reopen` closes the storage that it last returned, and opens the same state again.
