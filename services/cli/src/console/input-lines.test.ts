@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { inputLines } from './input-lines.ts';
 
 const linesOf = (...chunks: (string | Uint8Array)[]): Promise<string[]> =>
-  Array.fromAsync(inputLines(Readable.from(chunks.map((chunk) => Buffer.from(chunk as string)))));
+  Array.fromAsync(inputLines(Readable.from(chunks.map((chunk) => Buffer.from(chunk as string)))), String);
 
 test('lines end at LF, CR and CRLF only', async () => {
   expect(await linesOf('a\nb\r\nc\rd')).toEqual(['a', 'b', 'c', 'd']);
@@ -19,6 +19,9 @@ test('byte-order marks are skipped, and UTF-16 is decoded', async () => {
   const littleEndian = Buffer.from(`\ufeff${text}`, 'utf16le');
   expect(await linesOf(littleEndian)).toEqual(['ä', '日本']);
   expect(await linesOf(Buffer.from(littleEndian).swap16())).toEqual(['ä', '日本']);
+  for (const bytes of [littleEndian, Buffer.from(`\ufeff${text}`)])
+    expect(await linesOf(...Array.from(bytes, (byte) => Buffer.of(byte)))).toEqual(['ä', '日本']);
+  await expect(linesOf(Buffer.from('\ufeffa\ud800\n', 'utf16le'))).rejects.toThrow('not valid UTF-16');
 });
 
 test('the lines do not depend on the chunks of the input', async () => {
@@ -41,8 +44,13 @@ test('when the input is destroyed, complete lines are returned and an incomplete
   const input = new Readable({ read() {} });
   input.push('one\ntw');
   const lines = inputLines(input);
-  expect(await lines.next()).toEqual({ done: false, value: 'one' });
+  expect(await lines.next()).toEqual({ done: false, value: Buffer.from('one') });
   const next = lines.next();
   input.destroy();
   expect(await next).toEqual({ done: true, value: undefined });
+});
+
+test.each([[['Müller', 'Möller']], [['ï']]])('lines keep bytes that are not UTF-8: %j', async (lines) => {
+  const read = await Array.fromAsync(inputLines(Readable.from([Buffer.from(lines.join('\r\n'), 'latin1')])));
+  expect(read).toEqual(lines.map((line) => Buffer.from(line, 'latin1')));
 });

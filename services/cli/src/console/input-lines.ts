@@ -1,20 +1,24 @@
 import type { Readable } from 'node:stream';
 import { TextDecoder } from 'node:util';
+import { CommandError } from '../command.ts';
+
+const utf8Mark = Buffer.from('\ufeff');
+const utf16Marks: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
 
 /**
- * Splits a text into lines like Java's readers: at LF, CR and CRLF only, so that U+2028 in a JSON document does not end
- * a line. A byte-order mark is skipped, and selects UTF-16, which PowerShell writes. The lines end with the input. If
- * the input is destroyed, an incomplete last line is dropped.
+ * Splits the input into lines like Java's readers: at LF, CR and CRLF only, so that U+2028 in a JSON document does not
+ * end a line. The lines keep their bytes, whatever the encoding is. The exception is a byte-order mark, which is
+ * skipped, and selects UTF-16, which PowerShell writes. The lines end with the input. If the input is destroyed, an
+ * incomplete last line is dropped.
  */
-export async function* inputLines(input: Readable): AsyncGenerator<string> {
-  let decoder: TextDecoder | undefined;
+export async function* inputLines(input: Readable): AsyncGenerator<Buffer> {
   /** The pieces of an incomplete line. They are joined once, so that long lines take linear time. */
   let incomplete: string[] = [];
   let hasSkippedReturn = false;
   try {
-    for await (const chunk of input as AsyncIterable<Uint8Array>) {
-      decoder ??= new TextDecoder(encodingOf(chunk));
-      let text = decoder.decode(chunk, { stream: true });
+    for await (const chunk of withoutMark(input)) {
+      // In Latin-1, each byte is one character.
+      let text = chunk.toString('latin1');
       if (text === '') continue;
       if (hasSkippedReturn && text.startsWith('\n')) text = text.slice(1);
       hasSkippedReturn = text.endsWith('\r');
@@ -23,20 +27,34 @@ export async function* inputLines(input: Readable): AsyncGenerator<string> {
       if (pieces.length > 0) {
         pieces[0] = incomplete.join('') + pieces[0];
         incomplete = [];
-        yield* pieces;
+        for (const piece of pieces) yield Buffer.from(piece, 'latin1');
       }
       if (last !== '') incomplete.push(last);
     }
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ERR_STREAM_PREMATURE_CLOSE') return;
-    throw error;
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ERR_STREAM_PREMATURE_CLOSE') return;
+    if (code !== 'ERR_ENCODING_INVALID_ENCODED_DATA') throw error;
+    throw new CommandError('the input begins with the byte-order mark of UTF-16, but is not valid UTF-16');
   }
-  const last = incomplete.join('') + (decoder?.decode() ?? '');
-  if (last !== '') yield last;
+  if (incomplete.length > 0) yield Buffer.from(incomplete.join(''), 'latin1');
 }
 
-function encodingOf([first, second]: Uint8Array): string {
-  if (first === 0xff && second === 0xfe) return 'utf-16le';
-  if (first === 0xfe && second === 0xff) return 'utf-16be';
-  return 'utf-8';
+/** Removes a byte-order mark, and converts UTF-16 to UTF-8. */
+async function* withoutMark(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  /** The first bytes, until they show whether there is a mark. */
+  let head: Buffer | undefined = Buffer.alloc(0);
+  let decoder: TextDecoder | undefined;
+  for await (let chunk of input) {
+    if (head !== undefined) {
+      chunk = head = Buffer.concat([head, chunk]);
+      if (/^(|ef|efbb|ff|fe)$/.test(head.toString('hex', 0, 3))) continue;
+      const utf16 = utf16Marks[head.toString('hex', 0, 2)];
+      if (utf16 !== undefined) decoder = new TextDecoder(utf16, { fatal: true });
+      else if (utf8Mark.equals(head.subarray(0, 3))) chunk = head.subarray(3);
+      head = undefined;
+    }
+    yield decoder === undefined ? chunk : Buffer.from(decoder.decode(chunk, { stream: true }));
+  }
+  yield head ?? Buffer.from(decoder?.decode() ?? '');
 }

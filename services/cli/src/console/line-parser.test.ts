@@ -4,8 +4,10 @@ import { lineParser } from './line-parser.ts';
 const parse = (properties: Readonly<Record<string, string>>, ...lines: string[]): unknown[] => {
   const parser = lineParser(properties, 't');
   return lines.map((line) => {
-    const { topic, ...record } = parser(line);
-    return record;
+    const { topic, ...record } = parser(Buffer.from(line));
+    return JSON.parse(JSON.stringify(record), (_, part) =>
+      part?.type === 'Buffer' ? String(Buffer.from(part)) : part,
+    );
   });
 };
 
@@ -77,4 +79,18 @@ test.each([
   [{ 'null.marker': '\t' }, 'null.marker and key.separator must not be equal'],
 ])('invalid properties are rejected: %j', (properties, message) => {
   expect(() => lineParser(properties as Record<string, string>, 't')).toThrow(message);
+});
+
+test('keys, values and the values of headers keep bytes that are not UTF-8', () => {
+  const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1');
+  const parser = lineParser({ 'parse.headers': 'true', 'parse.key': 'true', 'key.separator': '→' }, 't');
+  expect(parser(Buffer.concat([latin1('h:ä\tMüller'), Buffer.from('→'), latin1('Möller')]))).toEqual({
+    topic: 't',
+    headers: [['h', latin1('ä')]],
+    key: latin1('Müller'),
+    value: latin1('Möller'),
+  });
+  expect(() => parser(Buffer.concat([latin1('ä:1\t'), Buffer.from('k→v')]))).toThrow(
+    'line number 2 is not valid UTF-8',
+  );
 });

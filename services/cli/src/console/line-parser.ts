@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import type { ProducerRecord } from '@naru/client';
 import { CommandError } from '../command.ts';
 import { UsageError } from '../flags.ts';
@@ -33,7 +34,7 @@ export const readerPropertyNames = Object.keys(readerProperties).join(', ');
  * Returns a parser for lines of the form `headers<delimiter>key<separator>value` (Kafka: LineMessageReader). The
  * properties `parse.headers` and `parse.key` enable the headers and the key.
  */
-export function lineParser(given: Readonly<Record<string, string>>, topic: string): (line: string) => ProducerRecord {
+export function lineParser(given: Readonly<Record<string, string>>, topic: string): (line: Buffer) => ProducerRecord {
   const property = validProperties(given);
   const withHeaders = isTrue(property['parse.headers']);
   const withKey = isTrue(property['parse.key']);
@@ -43,12 +44,12 @@ export function lineParser(given: Readonly<Record<string, string>>, topic: strin
   return (line) => {
     number++;
     let rest = line;
-    const takeUntil = (delimiter: string, what: string): string | undefined => {
+    const takeUntil = (delimiter: string, what: string): Buffer | undefined => {
       const at = rest.indexOf(delimiter);
       if (at === -1 && isLenient) return undefined;
       if (at === -1) throw new CommandError(`No ${what} found on line number ${number}: '${line}'`);
-      const piece = rest.slice(0, at);
-      rest = rest.slice(at + delimiter.length);
+      const piece = rest.subarray(0, at);
+      rest = rest.subarray(at + Buffer.byteLength(delimiter));
       return piece;
     };
     const headerText = withHeaders ? takeUntil(property['headers.delimiter'], 'headers delimiter') : undefined;
@@ -63,20 +64,27 @@ export function lineParser(given: Readonly<Record<string, string>>, topic: strin
   };
 }
 
-function headerPairs(text: string, property: ReaderProperties, lineNumber: number): [string, string | null][] {
+function headerPairs(bytes: Buffer, property: ReaderProperties, lineNumber: number): [string, Buffer | null][] {
   const orNull = nullable(property['null.marker']);
   const separator = property['headers.key.separator'];
-  return text.split(property['headers.separator']).map((pair) => {
+  const nameOf = (name: Buffer): string => {
+    if (isUtf8(name)) return name.toString();
+    throw new CommandError(`The header key '${name}' on line number ${lineNumber} is not valid UTF-8`);
+  };
+  // In Latin-1, each byte is one character.
+  const pairs = bytes.toString('latin1').split(Buffer.from(property['headers.separator']).toString('latin1'));
+  return pairs.map((text) => {
+    const pair = Buffer.from(text, 'latin1');
     const at = pair.indexOf(separator);
     if (at === -1) {
-      if (isTrue(property['ignore.error'])) return [pair, null];
+      if (isTrue(property['ignore.error'])) return [nameOf(pair), null];
       throw new CommandError(`No header key separator found in pair '${pair}' on line number ${lineNumber}`);
     }
-    const name = pair.slice(0, at);
+    const name = pair.subarray(0, at);
     if (orNull(name) === null) {
       throw new CommandError(`Header keys should not be equal to the null marker '${name}' as they can't be null`);
     }
-    return [name, orNull(pair.slice(at + separator.length))];
+    return [nameOf(name), orNull(pair.subarray(at + Buffer.byteLength(separator)))];
   });
 }
 
@@ -89,8 +97,9 @@ function validProperties(given: Readonly<Record<string, string>>): ReaderPropert
   return property;
 }
 
-function nullable(marker: string): (text: string) => string | null {
-  return (text) => (marker !== '' && text === marker ? null : text);
+function nullable(marker: string): (bytes: Buffer) => Buffer | null {
+  const markerBytes = Buffer.from(marker);
+  return (bytes) => (marker !== '' && bytes.equals(markerBytes) ? null : bytes);
 }
 
 /** Parses a boolean like Java's tools: anything but `true` is false. */

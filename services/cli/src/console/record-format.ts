@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { type ConsumerRecord, type Deserializer, serdeNamed } from '@naru/client';
 import type { SchemaType } from '@naru/schema-registry';
 import { UsageError } from '../flags.ts';
@@ -91,8 +92,11 @@ type TextOf = (record: ConsumerRecord, bytes: Buffer | null) => string | Uint8Ar
 function textOf(part: 'key' | 'value', name: string, setting: string, nullLiteral: string): TextOf {
   if (name === '') return (_, bytes) => bytes ?? nullLiteral;
   const serde = serdeNamed(setting, name) as Deserializer<unknown>;
+  // The output is for display, so invalid text is shown with U+FFFD, as by Kafka's tool.
+  const isText = /string|json/i.test(name);
+  const readable = (bytes: Buffer): Buffer => (isText && !isUtf8(bytes) ? Buffer.from(bytes.toString()) : bytes);
   return ({ topic, headers }, bytes) =>
-    bytes === null ? nullLiteral : shown(serde.deserialize(bytes, { topic, part, headers }));
+    bytes === null ? nullLiteral : shown(serde.deserialize(readable(bytes), { topic, part, headers }));
 }
 
 function shown(value: unknown): string | Uint8Array {

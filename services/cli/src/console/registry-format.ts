@@ -26,7 +26,11 @@ async function registryFormat(given: Readonly<Record<string, string>>, type: Sch
   const { 'print.schema.ids': printsIds = 'false', 'schema.id.separator': separator = '\t', ...rest } = given;
   const select = (ofClient: boolean): Record<string, string> =>
     Object.fromEntries(Object.entries(rest).filter(([key]) => Object.hasOwn(registryClientSettings, key) === ofClient));
-  const codecs = new Codecs(new SchemaRegistryClient(select(true)), type, { wrapUnions: true, validate: false });
+  const codecs = new Codecs(new SchemaRegistryClient(select(true)), type, {
+    wrapUnions: true,
+    validate: false,
+    replacesInvalidText: true,
+  });
   const line = recordFormat(select(false));
   const parts = (['key', 'value'] as const).filter(
     (part) => isTrue(given[`print.${part}`] ?? String(part === 'value')) && !given[`${part}.deserializer`],

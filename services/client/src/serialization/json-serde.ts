@@ -1,5 +1,6 @@
 import { ConfigError } from '../errors.ts';
 import { withOwnBytes } from '../rules/own-bytes.ts';
+import { fromUtf8 } from './exact-text.ts';
 import { type Conversion, checkRestored, exactText, exactValue } from './json-exact.ts';
 import type { Serde } from './serde.ts';
 import { type StandardSchema, validated } from './standard-schema.ts';
@@ -41,7 +42,7 @@ export function json<T = unknown>(schema?: StandardSchema<T> | JsonOptions, opti
       if (isReadBack && expected.length > 0) checkRestored(expected, parse(text));
       return Buffer.from(text);
     },
-    deserialize: (read) => parse(read.toString()),
+    deserialize: (read) => parse(fromUtf8(read, 'JSON in another encoding needs a deserializer of its own')),
   });
 }
 

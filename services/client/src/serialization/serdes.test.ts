@@ -155,3 +155,37 @@ test('an unknown name is rejected with a suggestion', () => {
   expect(() => serdeNamed('key.serializer', 'com.example.AvroSerializer')).toThrow('available: string, short');
   expect(() => serdeNamed('key.serializer', 'constructor')).toThrow(ConfigError);
 });
+
+describe('text is never changed', () => {
+  const place = { topic: 't', part: 'value' as const, headers: [] };
+  const latin1 = Buffer.from('"Müller"', 'latin1');
+
+  test('invalid UTF-8 is an error, and a genuine U+FFFD is not', () => {
+    expect(() => serdes.string().deserialize(latin1, place)).toThrow("serdes.string('latin1')");
+    expect(() => serdes.json().deserialize(latin1, place)).toThrow('not valid UTF-8');
+    expect(serdes.string('latin1').deserialize(latin1, place)).toBe('"Müller"');
+    expect(serdes.string().deserialize(Buffer.from('\ufffd'), place)).toBe('\ufffd');
+    expect(serdes.json().deserialize(Buffer.from('"\ufffd"'), place)).toBe('\ufffd');
+  });
+
+  test.each([
+    ['utf8', '😀', '\ud83d'],
+    ['UTF-8', '😀', '\ud83d'],
+    ['latin1', 'ÿ', '€'],
+    ['ascii', '~', 'ü'],
+    ['hex', '0aff', '0g'],
+    ['hex', '', 'abc'],
+    ['base64', 'YQ==', 'YQ==YQ=='],
+    ['base64url', '_-8', 'a b!'],
+  ])('%s writes %j, and refuses %j', (encoding, valid, invalid) => {
+    const serde = serdes.string(encoding as BufferEncoding);
+    expect(serde.deserialize(serde.serialize(valid, place) as Buffer, place)).toBe(valid);
+    expect(() => serde.serialize(invalid, place)).toThrow(TypeError);
+  });
+
+  test('other encodings refuse their invalid bytes, and an unknown encoding is refused at once', () => {
+    for (const encoding of ['ascii', 'utf16le'] as const)
+      expect(() => serdes.string(encoding).deserialize(Buffer.of(0xfc), place)).toThrow(`not valid ${encoding}`);
+    expect(() => serdes.string('cp1252' as never)).toThrow("no encoding 'cp1252'");
+  });
+});

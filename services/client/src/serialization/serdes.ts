@@ -1,15 +1,20 @@
 // These serdes are compatible with those in org.apache.kafka.common.serialization, byte for byte. Numbers are
 // big-endian.
 
+import { ConfigError } from '../errors.ts';
 import { withOwnBytes } from '../rules/own-bytes.ts';
+import { textEncoding } from './exact-text.ts';
 import { rejectValue } from './only-null.ts';
 import type { Serde } from './serde.ts';
 
-/** Text; default: UTF-8. Invalid bytes are read as U+FFFD, as in Java. */
+/** Text; default: UTF-8. Throws for bytes that are not valid in the encoding, and for text that it cannot represent. */
 export function string(encoding: BufferEncoding = 'utf8'): Serde<string> {
+  const text = textEncoding(encoding);
+  if (text === undefined)
+    throw new ConfigError(`serdes.string has no encoding '${encoding}'; use one such as 'latin1'`);
   return withOwnBytes<Serde<string>>({
-    serialize: (value) => Buffer.from(expectType('string', value), encoding),
-    deserialize: (bytes) => bytes.toString(encoding),
+    serialize: (value) => text.encode(expectType('string', value)),
+    deserialize: text.decode,
   });
 }
 

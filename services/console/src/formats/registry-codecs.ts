@@ -10,7 +10,7 @@ const names = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema' };
 /** A schema is compiled on the broker's event loop. */
 const schemaLengthMax = 256 * 1_024;
 /** Values that are read are not validated, because the patterns of a JSON schema can take exponential time. */
-const limits = { validate: false, valuesMax: 300_000 };
+const limits = { validate: false, valuesMax: 300_000, replacesInvalidText: true };
 const writeMs = 500;
 
 /** A user who may see only some subjects. A producer can put the id of any schema into a record. */

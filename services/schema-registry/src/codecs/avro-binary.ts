@@ -1,13 +1,20 @@
 // The primitive values of Avro's binary encoding.
+import { isUtf8 } from 'node:buffer';
+import type { FormatOptions } from './format.ts';
 
 /** Reads a payload. Its counts are limited, so that a few damaged bytes cannot cause endless work. */
 export class Input {
   position = 0;
   readonly #bytes: Buffer;
+  readonly #replacesInvalidText: boolean;
   #itemsLeft: number;
   #valuesLeft: number;
 
-  constructor(bytes: Buffer, valuesMax = Number.POSITIVE_INFINITY) {
+  constructor(
+    bytes: Buffer,
+    { valuesMax = Number.POSITIVE_INFINITY, replacesInvalidText = false }: FormatOptions = {},
+  ) {
+    this.#replacesInvalidText = replacesInvalidText;
     this.#bytes = bytes;
     this.#itemsLeft = 65_536 + 256 * bytes.length;
     this.#valuesLeft = valuesMax + bytes.length;
@@ -86,7 +93,11 @@ export class Input {
   }
 
   string(): string {
-    return this.#bytes.toString(undefined, this.#advance(this.int()), this.position);
+    const start = this.#advance(this.int());
+    const text = this.#bytes.toString(undefined, start, this.position);
+    if (!text.includes('\ufffd') || this.#replacesInvalidText || isUtf8(this.#bytes.subarray(start, this.position)))
+      return text;
+    throw new Error('a string is not valid UTF-8');
   }
 
   #byte(): number {

@@ -22,7 +22,7 @@ type Read = (input: Input) => unknown;
 export function decoderOf(reader: AvroType, writer: AvroType, options: FormatOptions): (payload: Buffer) => unknown {
   const read = new Readers(options).of(reader, writer, 'the value');
   return (payload) => {
-    const input = new Input(payload, options.valuesMax);
+    const input = new Input(payload, options);
     const value = read(input);
     if (input.position < payload.length) throw new Error(`${payload.length - input.position} bytes follow the value`);
     return value;

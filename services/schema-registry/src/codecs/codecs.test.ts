@@ -184,3 +184,24 @@ test('every price is a multiple of 0.01', async () => {
   expect(roundTrip(format, prices)).toEqual(prices);
   for (const price of [19.991, 0.1 + 0.2, 1e-30]) expect(() => format.encode([price])).toThrow('multiple of 0.01');
 });
+
+test.each([
+  ['AVRO', record({ s: 'string' }), '02ff'],
+  ['PROTOBUF', 'syntax = "proto2"; message M { optional string s = 1; }', '0a01ff'],
+  ['JSON', '{}', '7b2273223a22ff227d'],
+] as const)('%s replaces invalid UTF-8 only for display', async (type, text, hex) => {
+  const format = await compile(type, text);
+  expect(() => format.decode(Buffer.from(hex, 'hex'))).toThrow(/utf-?8/i);
+  expect(format.decode(Buffer.from(format.encode({ s: '\ufffd' })))).toEqual({ s: '\ufffd' });
+  const shown = await compileFormat(type, { text, dependencies: new Map() }, { replacesInvalidText: true });
+  expect(shown.decode(Buffer.from(hex, 'hex'))).toEqual({ s: '\ufffd' });
+});
+
+test.each([
+  ['AVRO', '["null","string"]'],
+  ['PROTOBUF', schemas.PROTOBUF],
+  ['JSON', '{}'],
+] as const)('%s does not write a missing value', async (type, text) => {
+  const format = await compile(type, text);
+  expect(() => format.encode(undefined)).toThrow();
+});

@@ -35,6 +35,8 @@ export interface FormatOptions {
    * schema, a few bytes can describe billions of them. By default, there is no limit.
    */
   readonly valuesMax?: number | undefined;
+  /** Whether invalid UTF-8 is read as U+FFFD where Java does so, for display. By default, it is an error. */
+  readonly replacesInvalidText?: boolean | undefined;
 }
 
 export interface CodecOptions extends FormatOptions {

@@ -34,7 +34,7 @@ export function compile({ text, dependencies }: Source, options: FormatOptions):
       return payload;
     },
     decode(payload) {
-      const value = json.deserialize(payload, context);
+      const value = json.deserialize(options.replacesInvalidText ? Buffer.from(payload.toString()) : payload, context);
       validate?.(value, payload);
       return value;
     },

@@ -20,7 +20,7 @@ export interface ProtobufFormat extends Format {
 
 export function compile({ text, dependencies, message = [0] }: Source, options: CodecOptions): ProtobufFormat {
   const file = parseProtobuf(text, dependencies);
-  verifyTextInMaps(file.root);
+  verifyText(file.root, options);
   const type = typeof message === 'string' ? messageNamed(file, message) : messageAt(file, message);
   return {
     type,
@@ -36,12 +36,13 @@ export function compile({ text, dependencies, message = [0] }: Source, options: 
   };
 }
 
-/** Java rejects invalid UTF-8 in a map even in proto2. Replacing the invalid bytes could merge two keys. */
-function verifyTextInMaps(scope: protobuf.NamespaceBase): void {
+/** Replacing invalid UTF-8 could make two values equal. In proto2, Java rejects it only in a map. */
+function verifyText(scope: protobuf.NamespaceBase, options: CodecOptions): void {
   for (const field of scope instanceof protobuf.Type ? scope.fieldsArray : []) {
-    if (field.map) Object.assign(field, { _features: { ...Object(field)._features, utf8_validation: 'VERIFY' } });
+    if (field.map || !options.replacesInvalidText)
+      Object.assign(field, { _features: { ...Object(field)._features, utf8_validation: 'VERIFY' } });
   }
-  for (const inner of scope.nestedArray) if (inner instanceof protobuf.Namespace) verifyTextInMaps(inner);
+  for (const inner of scope.nestedArray) if (inner instanceof protobuf.Namespace) verifyText(inner, options);
 }
 
 /** An empty message has two bytes, but decodes to all fields of its type. Returns the remainder of `valuesLeft`. */
