@@ -79,22 +79,41 @@ test.each(['db: orders', '1.2.3', '2026.01.31', '12:30'])(
   },
 );
 
-test('other unknown fields and values are ignored with a warning', async () => {
+test('fields that resemble no field are accepted', async () => {
   const { cluster, requests, warnings, admin } = await setUp();
-  await cluster.run(admin.createAcls([binding, withEntry({ permission: 'allow', comment: 'deny later' })]));
-  expect(requests).toMatchObject([{ acls: [stored, stored] }]);
-  for (const options of [
-    { isolationLevel: 'read_committed' },
-    { isolationLevel: 1 },
-    { isolation: 'read_committed' },
-  ]) {
-    await cluster.run(admin.listOffsets([], options as never));
-  }
-  expect(warnings.map((text) => text.split(';')[0])).toEqual([
-    'createAcls ignores permission, comment',
-    'listOffsets ignores the isolationLevel 1',
-    'listOffsets ignores isolation',
-  ]);
+  await cluster.run(
+    admin.createAcls([binding, withEntry({ comment: 'deny later' })], { requestTimeoutMs: 1 } as never),
+  );
+  expect([requests, warnings]).toMatchObject([[{ acls: [stored, stored] }], []]);
+});
+
+const resource = { type: 'topic', name: 't' };
+const alice = { user: 'alice', mechanism: 'SCRAM-SHA-256' };
+
+test.each([
+  ['listOffsets', [[], { isolationLevel: 1 }], 'ignores the isolationLevel 1'],
+  ['listOffsets', [[], { isolation: 'read_committed' }], 'ignores isolation; did you mean isolationLevel'],
+  ['listGroups', [{ state: ['Empty'] }], 'did you mean states'],
+  ['listTransactions', [{ duration: 5 }], 'did you mean durationMs'],
+  ['listGroupOffsets', ['g', { partition: [] }], 'did you mean partitions'],
+  ['deleteTopics', [['t'], { dryRun: true }], 'did you mean validateOnly'],
+  ['deleteTopics', [['t'], { signal: new AbortController() }], 'takes an AbortSignal'],
+  ['createTopics', [[{ name: 't' }], { validate_only: true }], 'did you mean validateOnly'],
+  ['createTopics', [[{ name: 't', config: {} }]], 'did you mean configs'],
+  ['createTopics', [[{ name: 't', 'retention.ms': -1 }]], 'did you mean configs'],
+  ['createTopics', [[{ name: 't', partitionCount: 3 }]], 'did you mean partitions'],
+  ['incrementalAlterConfigs', [[{ resource, configs: {} }]], 'did you mean set'],
+  ['alterPartitionReassignments', [[{ topic: 't', partition: 0, targetReplicas: [1] }]], 'did you mean replicas'],
+  ['alterClientQuotas', [[{ entity: { user: 'a', 'client-id': 'b' } }]], 'did you mean clientId'],
+  ['alterClientQuotas', [[{ entity: { user: 'a' }, limits: {} }]], 'did you mean set'],
+  ['describeClientQuotas', [{ username: 'a' }], 'did you mean user'],
+  ['alterUserScramCredentials', [[{ ...alice, pass: 'x' }]], 'did you mean password'],
+  ['alterUserScramCredentials', [[{ ...alice, password: undefined }]], 'omit the field'],
+  ['updateFeatures', [[{ feature: 'f', level: 1, upgradeType: 'x' }]], 'did you mean type'],
+  ['deleteAcls', [[{ entry: { principal: undefined } }]], 'would delete all ACLs'],
+] as const)('%s refuses %j', async (call, args, message) => {
+  const { cluster, admin } = await setUp();
+  await expect(cluster.run(Reflect.apply(admin[call], admin, args))).rejects.toThrow(message);
 });
 
 test('a change that cannot be validated is not made with validateOnly', async () => {

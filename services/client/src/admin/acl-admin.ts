@@ -10,7 +10,7 @@ import type {
   NewAcl,
   ResourcePattern,
 } from './acl-results.ts';
-import { checkAclFilters, checkAcls } from './admin-usage.ts';
+import { checkAclFilters, checkAcls, checkNotAllByAccident } from './admin-usage.ts';
 import { sendToAnyBroker, type TimeLimit } from './call-runner.ts';
 import { toError } from './conversions.ts';
 import { checkUnknownAclFields } from './ignored-arguments.ts';
@@ -41,7 +41,7 @@ export class AclAdmin {
 
   async create(acls: readonly NewAcl[], limit: TimeLimit): Promise<AclOutcome[]> {
     checkAcls(acls);
-    checkUnknownAclFields(this.#cluster.logger, acls);
+    checkUnknownAclFields(acls);
     const request = { acls: acls.map(toWireAcl), timeoutMs: Math.floor(limit.timeoutMs() * brokerShare) };
     const { results } = await sendToAnyBroker(this.#cluster, brokerMethods.createAcls, request, limit);
     return results.map(({ errorCode, errorMessage }, i) => {
@@ -51,6 +51,7 @@ export class AclAdmin {
 
   async delete(filters: readonly AclBindingFilter[], limit: TimeLimit): Promise<DeletedAcls[]> {
     checkAclFilters('deleteAcls', filters);
+    checkNotAllByAccident(filters);
     const request = { filters: filters.map(toWireFilter), timeoutMs: Math.floor(limit.timeoutMs() * brokerShare) };
     const { results } = await sendToAnyBroker(this.#cluster, brokerMethods.deleteAcls, request, limit);
     return results.map(({ errorCode, errorMessage, acls }, i) => ({

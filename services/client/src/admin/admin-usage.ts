@@ -1,5 +1,7 @@
 // Checks the arguments of admin calls. KafkaJS's admin has calls of the same names that take other arguments.
 import { isCount, isListOf, isObject, isPartition, isText, mustBe } from '../usage.ts';
+import type { AclBindingFilter } from './acl-results.ts';
+import { checkFields } from './ignored-arguments.ts';
 
 /** `call`: an example of the call, for the error message. */
 export function checkNames(call: string, names: unknown): void {
@@ -22,11 +24,19 @@ export function checkNewTopics(topics: unknown): void {
   };
   const form = "[{ name: 'orders', partitions: 3, replicationFactor: 3, configs: { 'retention.ms': 60_000 } }]";
   mustBe(isListOf(isValid, topics), `createTopics takes a list of topics: ${form}`);
+  checkFields('createTopics', topics as unknown[], [
+    'name',
+    'partitions',
+    'replicationFactor',
+    'assignments',
+    'configs',
+  ]);
 }
 
 export function checkNewPartitions(topics: unknown): void {
   const isValid = (one: unknown): boolean => isObject(one) && isText(one.topic) && isCount(one.count);
   mustBe(isListOf(isValid, topics), "createPartitions takes a list: [{ topic: 'orders', count: 6 }]");
+  checkFields('createPartitions', topics as unknown[], ['topic', 'count', 'assignments']);
 }
 
 function isResource(value: unknown): boolean {
@@ -48,6 +58,7 @@ export function checkAlterations(alterations: unknown): void {
   const form =
     "[{ resource: { type: 'topic', name: 'orders' }, set: { 'retention.ms': 60_000 }, remove: ['cleanup.policy'] }]";
   mustBe(isListOf(isValid, alterations), `incrementalAlterConfigs takes a list of changes: ${form}`);
+  checkFields('incrementalAlterConfigs', alterations as unknown[], ['resource', 'set', 'remove']);
 }
 
 export function checkMembers(members: unknown): void {
@@ -78,6 +89,17 @@ export function checkAclFilters(call: string, filters: unknown): void {
   mustBe(isListOf(isObject, filters) && isListOf(isValid, filters), `${call} takes filters: ${aclForm}`);
 }
 
+/** A filter whose only fields are undefined, as after a typing error, would delete all ACLs. */
+export function checkNotAllByAccident(filters: readonly AclBindingFilter[]): void {
+  for (const { pattern, entry } of filters) {
+    const fields = Object.entries({ ...pattern, ...entry });
+    mustBe(
+      fields.length === 0 || fields.some(([, value]) => value !== undefined),
+      `the '${fields[0]?.[0]}' of a filter is undefined, so deleteAcls would delete all ACLs; for that, pass the filter {}`,
+    );
+  }
+}
+
 function areTexts(...values: readonly Readonly<Record<string, unknown>>[]): boolean {
   return values.flatMap((value) => Object.values(value)).every((value) => value === undefined || isText(value));
 }
@@ -90,6 +112,7 @@ export function checkReassignments(targets: unknown): void {
   };
   const form = "[{ topic: 'orders', partition: 0, replicas: [1, 2, 3] }]";
   mustBe(isListOf(isValid, targets), `alterPartitionReassignments takes a list of partitions: ${form}`);
+  checkFields('alterPartitionReassignments', targets as unknown[], ['topic', 'partition', 'replicas']);
 }
 
 export function checkRecordsToDelete(targets: unknown): void {

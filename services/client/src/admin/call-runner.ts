@@ -2,9 +2,10 @@ import type { UnaryMethod } from '@naru/rpc';
 import { abortable } from '../abortable.ts';
 import { toAnyBroker } from '../cluster/broker-calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { checkOptions } from '../usage.ts';
+import { checkOptions, mustBe } from '../usage.ts';
 import type { AdminCallOptions } from './admin-options.ts';
 import type { DeclaredCall } from './declared-call.ts';
+import { callOptions, checkFields } from './ignored-arguments.ts';
 import { type Outcomes, outcomesOf } from './outcomes.ts';
 
 /**
@@ -30,15 +31,18 @@ export class CallRunner {
 
   /** Runs a call that has a single result. */
   async run<Result>(
-    { name, acceptsValidateOnly }: DeclaredCall,
+    { name, acceptsValidateOnly, options: own }: DeclaredCall,
     options: AdminCallOptions,
     call: Call<Result>,
   ): Promise<Result> {
+    checkFields(name, [options], [...own, ...callOptions]);
     if (options?.validateOnly && !acceptsValidateOnly)
       throw new TypeError(
         `${name} does not support validateOnly; nothing was changed. Omit the option to make the change`,
       );
-    return abortable(call(this.#limitOf(name, options)), options?.signal);
+    const { signal } = options ?? {};
+    mustBe(!signal || typeof signal.addEventListener === 'function', `${name}'s option 'signal' takes an AbortSignal`);
+    return abortable(call(this.#limitOf(name, options)), signal);
   }
 
   /** Returns options for a call that consists of other calls. Their `timeoutMs` is always the time that remains. */

@@ -5,7 +5,7 @@ import { apiVersionsRequest } from '../kafka/connection.ts';
 import { isCount, mustBe } from '../usage.ts';
 import type { TimeLimit } from './call-runner.ts';
 import { toError } from './conversions.ts';
-import { warnOfUnknownFields } from './ignored-arguments.ts';
+import { checkFields } from './ignored-arguments.ts';
 
 /** The versions of one of Kafka's APIs that a broker supports. */
 export interface ApiVersionRange {
@@ -71,7 +71,7 @@ export class FeatureAdmin {
       Array.isArray(updates) && updates.every(isValid),
       "updateFeatures takes a list: updateFeatures([{ feature: 'group.version', level: 1 }])",
     );
-    warnOfUnknownFields(this.#cluster.logger, 'updateFeatures', updates, ['feature', 'level', 'type']);
+    checkFields('updateFeatures', updates, ['feature', 'level', 'type']);
     const featureUpdates = updates.map(({ feature, level, type = 'upgrade' }: FeatureUpdate) => {
       return { feature, maxVersionLevel: level, allowDowngrade: type !== 'upgrade', upgradeType: upgradeTypes[type] };
     });

@@ -26,7 +26,6 @@ import type {
   ShareGroupDescription,
   StreamsGroupDescription,
 } from './group-results.ts';
-import { callOptions, warnOfUnknownFields } from './ignored-arguments.ts';
 import { retried } from './retried.ts';
 import { commonState, describedStreamsGroup, inputsOf, withPartitions } from './streams-group-description.ts';
 
@@ -64,7 +63,6 @@ export class GroupAdmin {
     limit: TimeLimit,
   ): Promise<GroupListing[]> {
     const deadlineMs = limit.deadlineMs();
-    warnOfUnknownFields(this.#cluster.logger, 'listGroups', [filter], ['states', 'types', ...callOptions]);
     const { states = [], types = [] } = filter;
     const request = { states: [...states], types: [...types] };
     const responses = await askAllCoordinators(

@@ -1,25 +1,45 @@
-// JavaScript has no compiler that finds a misnamed field, so the default of the intended field would silently apply.
-import type { ClientLogger } from '../logger.ts';
-import { mustBe } from '../usage.ts';
+// Refuses fields that a call would ignore although they are evidently meant for it. A program may pass objects that
+// also have fields of its own.
+import { plainName, resembles } from '../mistaken-names.ts';
+import { isObject, mustBe } from '../usage.ts';
 import type { NewAcl } from './acl-results.ts';
 
 /** The fields of `AdminCallOptions`. */
 export const callOptions = ['timeoutMs', 'validateOnly', 'signal'];
 
+/** The plain names that other clients and tools have for a field. */
+const otherNames: Readonly<Record<string, RegExp>> = {
+  validateOnly: /^(dryrun|validate)$/,
+  isolationLevel: /^readcommitted$/,
+  password: /^(pwd|passwd|secret)$/,
+  replicationFactor: /^(replicas|rf)$/,
+  configs: /^(settings$|retention|cleanup|compact|mininsync)/,
+  set: /^(config|settings$|entries$|limits$|quotas?$|values$|ops$)/,
+  remove: /^(delete|unset)$/,
+};
+
 function unknownFields(value: unknown, known: readonly string[]): [name: string, value: unknown][] {
   return Object.entries(value ?? {}).filter(([name, field]) => field !== undefined && !known.includes(name));
 }
 
-/** Only warns, because a program may pass objects that also have fields of its own. */
-export function warnOfUnknownFields(
-  logger: ClientLogger,
-  call: string,
-  values: readonly unknown[],
-  known: readonly string[],
-): void {
-  const names = new Set(values.flatMap((value) => unknownFields(value, known).map(([name]) => name)));
-  if (names.size > 0)
-    logger.warn({}, `${call} ignores ${[...names].join(', ')}; the valid fields are ${known.join(', ')}`);
+function isMeantAs(name: string, field: string): boolean {
+  const given = plainName(name);
+  if (resembles(name, field) || otherNames[field]?.test(given)) return true;
+  // Programs share one object of options among calls, in which `requestTimeoutMs` may be meant for something else.
+  if (callOptions.includes(field)) return false;
+  const stem = plainName(field).replace(/m?s$/, '');
+  return given.length >= 4 && (stem.startsWith(given) || (stem.length >= 4 && given.includes(stem)));
+}
+
+/** Throws a `TypeError` if one of the values has an unknown field in place of a known one. */
+export function checkFields(call: string, values: readonly unknown[], known: readonly string[]): void {
+  for (const value of values.filter(isObject)) {
+    for (const [name] of unknownFields(value, known)) {
+      const meant = known.find((field) => value[field] === undefined && isMeantAs(name, field));
+      if (meant === undefined) continue;
+      throw new TypeError(`${call} ignores ${name}; did you mean ${meant}? The valid fields are ${known.join(', ')}`);
+    }
+  }
 }
 
 /** Each pattern matches the `name=value` of an unknown field that asks for a restriction. Numbers are Kafka's codes. */
@@ -29,8 +49,8 @@ const asksFor = {
   prefix: /=prefix(ed)?$|^(is_?)?prefix(ed)?=true$|pattern_?type=4$/i,
 };
 
-/** Rejects an ACL that would permit more than its unknown fields ask for, and warns of other unknown fields. */
-export function checkUnknownAclFields(logger: ClientLogger, acls: readonly NewAcl[]): void {
+/** Rejects an ACL that would permit more than its unknown fields ask for. */
+export function checkUnknownAclFields(acls: readonly NewAcl[]): void {
   const parts: readonly [of: (acl: NewAcl) => unknown, known: readonly string[]][] = [
     [(acl) => acl, ['pattern', 'entry']],
     [({ pattern }) => pattern, ['type', 'name', 'patternType']],
@@ -48,7 +68,7 @@ export function checkUnknownAclFields(logger: ClientLogger, acls: readonly NewAc
     if (permissionType === 'deny' && !acl.pattern.patternType)
       reject(asksFor.prefix, "pattern: { patternType: 'prefixed' }");
   }
-  for (const [of, known] of parts) warnOfUnknownFields(logger, 'createAcls', acls.map(of), known);
+  for (const [of, known] of parts) checkFields('createAcls', acls.map(of), known);
 }
 
 function textOf(value: unknown): string {

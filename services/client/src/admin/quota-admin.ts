@@ -4,7 +4,7 @@ import { isListOf, isObject, isText, mustBe } from '../usage.ts';
 import type { AdminCallOptions } from './admin-options.ts';
 import { sendToAnyBroker, type TimeLimit } from './call-runner.ts';
 import { toError } from './conversions.ts';
-import { warnOfUnknownFields } from './ignored-arguments.ts';
+import { checkFields } from './ignored-arguments.ts';
 import type {
   ClientQuota,
   ClientQuotaAlteration,
@@ -31,6 +31,7 @@ export class QuotaAdmin {
       isObject(filter) &&
       parts.every((part) => [undefined, null, true].includes(filter[part] as never) || isText(filter[part]));
     mustBe(isValid, "describeClientQuotas takes a filter: describeClientQuotas({ user: 'alice', clientId: null })");
+    checkFields('describeClientQuotas', [filter], [...parts, 'strict']);
     const filters = parts.flatMap((part): quotas.QuotaFilter[] => {
       const name = filter[part];
       if (name === undefined) return [];
@@ -52,12 +53,12 @@ export class QuotaAdmin {
     const isValid = (one: unknown): boolean => isObject(one) && isObject(one.entity) && isObject(one.set ?? {});
     const form = "[{ entity: { user: 'alice' }, set: { producer_byte_rate: 1_048_576 } }]";
     mustBe(isListOf(isValid, alterations), `alterClientQuotas takes a list of changes: ${form}`);
-    warnOfUnknownFields(
-      this.#cluster.logger,
+    checkFields(
       'alterClientQuotas',
       alterations.map(({ entity }) => entity),
       parts,
     );
+    checkFields('alterClientQuotas', alterations, ['entity', 'set', 'remove']);
     const request = { alterations: alterations.map(toWire), validateOnly: options.validateOnly ?? false };
     const { results } = await sendToAnyBroker(this.#cluster, brokerMethods.alterClientQuotas, request, limit);
     return alterations.map(({ entity }, i) => {

@@ -12,7 +12,7 @@ import {
 } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
-import { checkPartitions } from '../usage.ts';
+import { checkPartitions, mustBe } from '../usage.ts';
 import type {
   AdminCallOptions,
   CreateTopicsOptions,
@@ -31,7 +31,6 @@ import type {
 import { checkNames, checkNewPartitions, checkNewTopics } from './admin-usage.ts';
 import type { TimeLimit } from './call-runner.ts';
 import { controllerMoved, describeTopic, toOutcome, toTimestamp, toWireTopic, withoutError } from './conversions.ts';
-import { callOptions, warnOfUnknownFields } from './ignored-arguments.ts';
 
 /** Admin calls for topics and their offsets. Changes are sent to the controller. */
 export class TopicAdmin {
@@ -147,11 +146,10 @@ export class TopicAdmin {
     limit: TimeLimit,
   ): Promise<ListedOffset[]> {
     checkPartitions('listOffsets', queries, ", spec: 'latest'");
-    warnOfUnknownFields(this.#cluster.logger, 'listOffsets', [options], ['isolationLevel', ...callOptions]);
-    if (!['read_committed', 'read_uncommitted', undefined].includes(options.isolationLevel)) {
-      const fix = "write 'read_committed' or 'read_uncommitted'";
-      this.#cluster.logger.warn({}, `listOffsets ignores the isolationLevel ${options.isolationLevel}; ${fix}`);
-    }
+    mustBe(
+      ['read_committed', 'read_uncommitted', undefined].includes(options.isolationLevel),
+      `listOffsets ignores the isolationLevel ${options.isolationLevel}; write 'read_committed' or 'read_uncommitted'`,
+    );
     const asked = queries.map(({ topic, partition, spec }) => ({ topic, partition, timestamp: toTimestamp(spec) }));
     const found = await lookupOffsets(this.#cluster, asked, {
       isolationLevel: options.isolationLevel === 'read_committed' ? 1 : 0,

@@ -15,7 +15,6 @@ import type { TopicPartition } from '../topic-partition.ts';
 import { checkPartitions, isCount, isListOf, isObject, isPartition, isText, mustBe } from '../usage.ts';
 import { askAllCoordinators } from './all-coordinators.ts';
 import type { TimeLimit } from './call-runner.ts';
-import { callOptions, warnOfUnknownFields } from './ignored-arguments.ts';
 import { retried } from './retried.ts';
 import type {
   ActiveProducer,
@@ -49,12 +48,6 @@ export class TransactionAdmin {
     const { states = [], producerIds = [], durationMs = -1, pattern = '' } = filter;
     const isValid = isListOf(isText, states) && isListOf(isCount, producerIds) && isText(pattern);
     mustBe(isValid, "listTransactions takes filters: listTransactions({ states: ['Ongoing'], durationMs: 60_000 })");
-    warnOfUnknownFields(
-      this.#cluster.logger,
-      'listTransactions',
-      [filter],
-      ['states', 'producerIds', 'durationMs', 'pattern', ...callOptions],
-    );
     const request = { states: [...states], producerIds: [...producerIds], durationMs, pattern };
     const listed = askAllCoordinators(
       this.#cluster,

@@ -12,7 +12,7 @@ import { errorFromCode } from '../errors-from-wire.ts';
 import { isListOf, isObject, isText, mustBe } from '../usage.ts';
 import { sendToAnyBroker, type TimeLimit } from './call-runner.ts';
 import { toError } from './conversions.ts';
-import { warnOfUnknownFields } from './ignored-arguments.ts';
+import { checkFields } from './ignored-arguments.ts';
 import type { ScramCredentialAlteration, UserOutcome, UserScramCredentials } from './user-results.ts';
 
 const form = "[{ user: 'alice', mechanism: 'SCRAM-SHA-256', password: '…' }]";
@@ -29,12 +29,11 @@ export class UserAdmin {
   async alter(changes: readonly ScramCredentialAlteration[], limit: TimeLimit): Promise<UserOutcome[]> {
     const isValid = isListOf(isObject, changes) && changes.every(isAlteration);
     mustBe(isValid, `alterUserScramCredentials takes a list of changes: ${form}`);
-    warnOfUnknownFields(this.#cluster.logger, 'alterUserScramCredentials', changes, [
-      'user',
-      'mechanism',
-      'password',
-      'iterations',
-    ]);
+    checkFields('alterUserScramCredentials', changes, ['user', 'mechanism', 'password', 'iterations']);
+    mustBe(
+      changes.every((change) => change.password !== undefined || !('password' in change)),
+      "the 'password' of a change is undefined; to delete a credential, omit the field",
+    );
     const request = { alterations: changes.map((change) => this.#toWire(change)) };
     const { users } = await sendToAnyBroker(this.#cluster, brokerMethods.alterUserScramCredentials, request, limit);
     return users.map(({ user, errorCode, errorMessage }) => ({ user, error: toError(errorCode, errorMessage) }));

@@ -25,7 +25,7 @@ export abstract class ClusterCalls {
     options: AdminCallOptions & { readonly includeFencedBrokers?: boolean | undefined } = {},
   ): Promise<ClusterDescription> {
     const { calls, clusterAdmin } = partsOf(this);
-    return calls.run(reads('describeCluster'), options, (limit) =>
+    return calls.run(reads('describeCluster', 'includeFencedBrokers'), options, (limit) =>
       options?.includeFencedBrokers ? clusterAdmin.describeWithFenced(limit) : clusterAdmin.describe(limit),
     );
   }
@@ -52,7 +52,9 @@ export abstract class ClusterCalls {
     options: AdminCallOptions & { readonly brokerId?: number | undefined } = {},
   ): Promise<FeatureMetadata> {
     const { calls, featureAdmin } = partsOf(this);
-    return calls.run(reads('describeFeatures'), options, (limit) => featureAdmin.describe(options.brokerId, limit));
+    return calls.run(reads('describeFeatures', 'brokerId'), options, (limit) =>
+      featureAdmin.describe(options.brokerId, limit),
+    );
   }
 
   /**

@@ -28,7 +28,7 @@ export abstract class GroupCalls {
     } = {},
   ): Promise<GroupListing[]> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.run(reads('listGroups'), options, (limit) => groupAdmin.list(options, limit));
+    return calls.run(reads('listGroups', 'states', 'types'), options, (limit) => groupAdmin.list(options, limit));
   }
 
   /** Describes groups in the order of the ids. A group that does not exist has an `error`. */
@@ -58,7 +58,9 @@ export abstract class GroupCalls {
     options: AdminCallOptions & { readonly partitions?: readonly TopicPartition[] | undefined } = {},
   ): Promise<GroupOffset[]> {
     const { calls, groupAdmin } = partsOf(this);
-    return calls.run(reads('listGroupOffsets'), options, (limit) => groupAdmin.listOffsets(groupId, options, limit));
+    return calls.run(reads('listGroupOffsets', 'partitions'), options, (limit) =>
+      groupAdmin.listOffsets(groupId, options, limit),
+    );
   }
 
   /**

@@ -47,7 +47,7 @@ export abstract class ReplicaCalls {
     } = {},
   ): Outcomes<PartitionOutcome> {
     const { calls, placementAdmin } = partsOf(this);
-    return calls.each(applies('alterPartitionReassignments'), options, (limit) =>
+    return calls.each(applies('alterPartitionReassignments', 'allowReplicationFactorChange'), options, (limit) =>
       placementAdmin.reassign(targets, options, limit),
     );
   }

@@ -30,7 +30,7 @@ export abstract class ShareGroupCalls {
     options: AdminCallOptions & { readonly partitions?: readonly TopicPartition[] | undefined } = {},
   ): Outcomes<ShareGroupOffset> {
     const { calls, shareOffsetAdmin } = partsOf(this);
-    return calls.each(reads('listShareGroupOffsets'), options, (limit) =>
+    return calls.each(reads('listShareGroupOffsets', 'partitions'), options, (limit) =>
       shareOffsetAdmin.list(groupId, options, limit),
     );
   }

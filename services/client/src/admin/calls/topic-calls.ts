@@ -29,13 +29,17 @@ export abstract class TopicCalls {
    */
   createTopics(topics: readonly NewTopic[], options: CreateTopicsOptions = {}): OutcomesWithErrors<TopicOutcome> {
     const { calls, topicAdmin } = partsOf(this);
-    return calls.each(validates('createTopics'), options, (limit) => topicAdmin.create(topics, options, limit));
+    return calls.each(validates('createTopics', 'ifNotExists', 'retryOnQuotaViolation'), options, (limit) =>
+      topicAdmin.create(topics, options, limit),
+    );
   }
 
   /** Deletes topics and their records. Errors per topic: `UnknownTopicOrPartitionError`, `TopicAuthorizationError`. */
   deleteTopics(names: readonly string[], options: DeleteTopicsOptions = {}): Outcomes<TopicOutcome> {
     const { calls, topicAdmin } = partsOf(this);
-    return calls.each(applies('deleteTopics'), options, (limit) => topicAdmin.delete(names, options, limit));
+    return calls.each(applies('deleteTopics', 'ifExists', 'retryOnQuotaViolation'), options, (limit) =>
+      topicAdmin.delete(names, options, limit),
+    );
   }
 
   /**
@@ -44,7 +48,7 @@ export abstract class TopicCalls {
    */
   createPartitions(topics: readonly NewPartitions[], options: TopicChangeOptions = {}): Outcomes<TopicOutcome> {
     const { calls, topicAdmin } = partsOf(this);
-    return calls.each(validates('createPartitions'), options, (limit) =>
+    return calls.each(validates('createPartitions', 'retryOnQuotaViolation'), options, (limit) =>
       topicAdmin.addPartitions(topics, options, limit),
     );
   }
@@ -67,7 +71,7 @@ export abstract class TopicCalls {
   /** Lists topics, sorted by name. Internal topics are included only with `includeInternal`. */
   listTopics(options: AdminCallOptions & { readonly includeInternal?: boolean } = {}): Promise<TopicListing[]> {
     const { calls, topicAdmin } = partsOf(this);
-    return calls.run(reads('listTopics'), options, (limit) => topicAdmin.list(options, limit));
+    return calls.run(reads('listTopics', 'includeInternal'), options, (limit) => topicAdmin.list(options, limit));
   }
 
   /**
@@ -88,6 +92,8 @@ export abstract class TopicCalls {
     options: AdminCallOptions & { readonly isolationLevel?: 'read_uncommitted' | 'read_committed' } = {},
   ): Promise<ListedOffset[]> {
     const { calls, topicAdmin } = partsOf(this);
-    return calls.run(reads('listOffsets'), options, (limit) => topicAdmin.listOffsets(queries, options, limit));
+    return calls.run(reads('listOffsets', 'isolationLevel'), options, (limit) =>
+      topicAdmin.listOffsets(queries, options, limit),
+    );
   }
 }

@@ -16,7 +16,9 @@ export abstract class TransactionCalls {
   /** Lists the transactional ids that match the filters, or all transactional ids without filters, sorted by id. */
   listTransactions(options: AdminCallOptions & TransactionFilter = {}): Promise<TransactionListing[]> {
     const { calls, transactionAdmin } = partsOf(this);
-    return calls.run(reads('listTransactions'), options, (limit) => transactionAdmin.list(options, limit));
+    return calls.run(reads('listTransactions', 'states', 'producerIds', 'durationMs', 'pattern'), options, (limit) =>
+      transactionAdmin.list(options, limit),
+    );
   }
 
   /** Describes transactional ids with their open transactions, in the order of the ids. */
@@ -39,7 +41,7 @@ export abstract class TransactionCalls {
     options: AdminCallOptions & { readonly brokerId?: number | undefined } = {},
   ): Outcomes<PartitionProducers> {
     const { calls, transactionAdmin } = partsOf(this);
-    return calls.each(reads('describeProducers'), options, (limit) =>
+    return calls.each(reads('describeProducers', 'brokerId'), options, (limit) =>
       transactionAdmin.describeProducers(partitions, options, limit),
     );
   }
