@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { serdes } from '@naru/client';
 import { expect, test } from 'vitest';
 import { launcher, type Output } from '../harness/processes.ts';
@@ -206,3 +207,34 @@ test.each([
     await admin.close();
   },
 );
+
+test('the producer keeps bytes that are not UTF-8, and the consumer can print them', async () => {
+  await topic('latin');
+  const file = cluster.file('latin.txt', '');
+  writeFileSync(file, 'Müller\r\nMöller\r\n', 'latin1');
+  expect(await produce('latin', '', '--file', file)).toEqual(silent);
+  await using consumer = cluster.client.consumer({ autoOffsetReset: 'earliest', value: serdes.string('latin1') });
+  consumer.assign([{ topic: 'latin', partition: 0 }]);
+  const values: unknown[] = [];
+  for await (const { value } of consumer) if (values.push(value) === 2) break;
+  expect(values).toEqual(['Müller', 'Möller']);
+  const argv = ['--topic', 'latin', '--from-beginning', '--max-messages', '1', '--value-deserializer', 'string'];
+  expect(await consume(...argv)).toMatchObject({ status: 0, stdout: 'M\ufffdller\n' });
+});
+
+test('the consumer prints no aborted records unless it is asked to, and starts at the end', async () => {
+  await topic('ledger');
+  await using producer = cluster.client.producer({ transactionalId: 'ledger' });
+  for (const end of ['abort', 'commit'] as const) {
+    const transaction = await producer.transaction();
+    await transaction.send({ topic: 'ledger', value: end });
+    await transaction[end]();
+  }
+  const argv = ['--topic', 'ledger', '--max-messages', '1'];
+  expect((await consume(...argv, '--from-beginning')).stdout).toBe('commit\n');
+  expect((await consume(...argv, '--from-beginning', '--isolation-level', 'read_uncommitted')).stdout).toBe('abort\n');
+  for (const group of [[], ['--group', 'late']]) {
+    const late = await cluster.run('kafka-console-consumer.sh', [...argv, '--timeout-ms', '5000', ...group]);
+    expect(late).toMatchObject({ status: 0, stdout: '' });
+  }
+});

@@ -23,7 +23,7 @@ const flags = {
   'isolation-level': {
     kind: 'value',
     value: 'level',
-    doc: 'read_uncommitted or read_committed (default: read_uncommitted)',
+    doc: 'read_uncommitted or read_committed (default: read_committed)',
   },
   'skip-message-on-error': { kind: 'switch', doc: 'Skip records that cannot be printed instead of exiting' },
   'consumer.config': { kind: 'value', value: 'file', doc: 'Properties file with settings of the consumer' },
@@ -126,8 +126,9 @@ function consumerSettings(values: Values): Record<string, string> {
   }
   return {
     'client.id': 'console-consumer',
-    'isolation.level': 'read_uncommitted',
-    'auto.offset.reset': values['from-beginning'] ? 'earliest' : 'latest',
+    // Without a group, the SDK's default starts at the end too, and skips no retained record after a deletion.
+    ...(groupId !== undefined && { 'auto.offset.reset': 'latest' }),
+    ...(values['from-beginning'] && { 'auto.offset.reset': 'earliest' }),
     ...given,
     ...(values['isolation-level'] === undefined ? {} : { 'isolation.level': values['isolation-level'] }),
   };
