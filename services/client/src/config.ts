@@ -399,6 +399,9 @@ export function parseProducerConfig(client: CommonConfigInput, input: ProducerCo
     codecProblem(values['compression.type']),
     idempotenceProblem(values, isExplicit),
     transactionProblem(values),
+    values['partitioner.rack.aware'] && values['client.rack'].trim() === ''
+      ? "'partitioner.rack.aware' has no effect without 'client.rack'; set it to the broker.rack of the nearest brokers"
+      : undefined,
   ]);
   // A transaction often consists of a few records that the application awaits, so lingering would delay its commit.
   const lingerMs = config['transactional.id'] === '' || lingers ? config['linger.ms'] : 0;

@@ -93,14 +93,11 @@ describe('send', () => {
     expect(cluster.log('t', 0).values).toEqual([]);
   });
 
-  test('a missing value is written as null, with one warning', async () => {
-    const told: string[] = [];
-    const logger = { ...silentLogger, warn: (_: object, text: string) => void told.push(text) };
-    const producer = cluster.client({ logger }).producer();
-    const sent = [undefined, undefined, null, 'x'].map((value) => producer.send({ topic: 't', key: 'k', value }));
-    await cluster.run(Promise.all(sent));
-    expect(cluster.log('t', 0).values).toHaveLength(4);
-    expect(told).toEqual([expect.stringContaining("set 'value: null'")]);
+  test('undefined is not written as a tombstone, but null is', async () => {
+    const send = (value: unknown) => client.producer().send({ topic: 't', key: 'k', value } as never);
+    await expect(send(undefined)).rejects.toMatchObject({ name: 'SerializationError', outcome: 'definite' });
+    await cluster.run(send(null));
+    expect(cluster.log('t', 0).values).toHaveLength(1);
   });
 
   test("a header may have several values, in KafkaJS's form", async () => {

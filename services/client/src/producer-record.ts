@@ -17,11 +17,8 @@ export interface ProducerRecord<K = Uint8Array | string, V = Uint8Array | string
   readonly partition?: number | undefined;
   /** Records with the same key are written to the same partition, unless `partition` is set. */
   readonly key?: K | null | undefined;
-  /**
-   * Null is a tombstone, which deletes the key in a compacted topic. A missing value is also written as null, with a
-   * warning.
-   */
-  readonly value?: V | null | undefined;
+  /** Null is a tombstone, which deletes the key in a compacted topic. Undefined is a `SerializationError`. */
+  readonly value: V | null;
   /** Milliseconds since the epoch; default: now. */
   readonly timestamp?: number | undefined;
   readonly headers?: HeadersInput | undefined;

@@ -25,6 +25,8 @@ test.each([
   [{ 'transaction.two.phase.commit.enable': 'true' }, 'two-phase commit of another system'],
   [{ transactionalId: 'a', acks: '1' }, 'with a transactional.id acks must be all'],
   [{ transactionalId: 'a', enableIdempotence: false }, 'enable.idempotence must be true'],
+  [{ 'enable.gapless.guarantee': 'true' }, 'in a transaction'],
+  [{ partitionerRackAware: true }, "no effect without 'client.rack'"],
   [{ 'interceptor.classes': 'x.Y' }, 'node:diagnostics_channel'],
   [{ 'partitioner.class': 'x.Y' }, 'it must be one of default'],
 ])('an unsupported feature is rejected with the reason: %j', (input, message) => {
@@ -92,4 +94,12 @@ test('settings without effect are logged once, when the client or its part is cr
   client.producer({ metadataMaxIdleMs: 1 } as never);
   await client.close();
   expect(told).toEqual([{ settings: ['send.buffer.bytes'] }, { settings: ['metadata.max.idle.ms'] }]);
+});
+
+test("a consumer does not ignore librdkafka's safeguards", () => {
+  const parse = (input: object) => () => parseConsumerConfig({}, { groupId: 'g', ...input });
+  expect(parse({ 'enable.auto.offset.store': false })).toThrow('acknowledgementMode');
+  expect(parse({ 'topic.blacklist': '^secret' })).toThrow('exclude the topics');
+  expect(parse({ 'enable.auto.offset.store': false, enableAutoCommit: false })).not.toThrow();
+  expect(parse({ 'enable.auto.offset.store': true, 'enable.gapless.guarantee': true })).not.toThrow();
 });

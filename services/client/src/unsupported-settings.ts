@@ -57,6 +57,21 @@ const partitioners: Readonly<Record<string, string>> = {
   'org.apache.kafka.clients.producer.RoundRobinPartitioner': 'round-robin',
 };
 
+/** Settings of librdkafka that an application relies on for safety, so that they must not be ignored. */
+const safeguards: Readonly<Record<string, { kind: ClientKind; asks: RegExp; reason: string }>> = {
+  'enable.auto.offset.store': {
+    kind: 'consumer',
+    asks: /^false$/i,
+    reason: "remove it; to commit only the records that you confirm, set acknowledgementMode: 'explicit'",
+  },
+  'enable.gapless.guarantee': {
+    kind: 'producer',
+    asks: /^true$/i,
+    reason: 'a failed record does not stop later ones; write records that must have no gaps in a transaction',
+  },
+  'topic.blacklist': { kind: 'consumer', asks: /./, reason: 'exclude the topics in the pattern of the subscription' },
+};
+
 /** The client that reads some settings. */
 export interface SettingsReader {
   /** Undefined for a `Client`, which passes the settings of producers and consumers on. */
@@ -127,6 +142,12 @@ function useOf(
     if (!Object.values(input).some((value) => typeof value === 'string' && /\$\{[^}]+:[^}]*\}/.test(value)))
       return 'none';
     throw cannotBeUsed(name, 'references are replaced only in files: read the file with readClientProperties');
+  }
+  const safeguard = Object.hasOwn(safeguards, name) ? safeguards[name] : undefined;
+  if (safeguard !== undefined && safeguard.kind === kind && safeguard.asks.test(text)) {
+    // Without automatic commits, no stored offset is committed by accident.
+    const commits = String(input['enable.auto.commit'] ?? input.enableAutoCommit) !== 'false';
+    if (commits || name !== 'enable.auto.offset.store') throw cannotBeUsed(name, safeguard.reason);
   }
   if (clientKeysWithoutEffect.has(name) || librdkafkaNames.has(key)) return 'none';
   return streamsKeys.has(name) ? 'elsewhere' : 'unknown';

@@ -26,7 +26,7 @@ test('the same past start never gives a warning, also while the rule is being de
     for (let i = 0; i < 200; i++) expect((await producer.schedule(record, options)).warnings).toBeUndefined();
   }));
 
-test('a rule of another dialect gets a warning, whose spelling has the intended time and no warning', () =>
+test('a rule of another dialect is refused, with the spelling that has the intended time', () =>
   withSchedules({}, async ({ producer }) => {
     const at = Date.parse('2040-07-01T00:00:01Z');
     const declare = (rule: object) => producer.schedule(record, { id: 'a', at, reschedule: true, ...rule });
@@ -43,9 +43,9 @@ test('a rule of another dialect gets a warning, whose spelling has the intended 
       [{ cron: '0 9 * * *', timeZone: 'EST' }, 'no summer time', '01T13:00'],
       [{ cron: '0 9 * * *', timeZone: 'PST' }, 'America/Los_Angeles', '01T16:00'],
     ] as const) {
-      const { warnings } = await declare(rule);
-      expect(warnings).toEqual([expect.stringContaining(meaning)]);
-      const spelling = /write '(.*?)'/.exec(String(warnings))?.[1];
+      const refusal = await declare(rule).catch((error) => error);
+      expect(refusal).toMatchObject({ name: 'TypeError', message: expect.stringContaining(meaning) });
+      const spelling = /write '(.*?)'/.exec(refusal.message)?.[1];
       const again = await declare('timeZone' in rule ? { ...rule, timeZone: spelling } : { cron: spelling });
       expect([new Date(again.dueAt), again.warnings]).toEqual([new Date(`2040-07-${intended}Z`), undefined]);
     }

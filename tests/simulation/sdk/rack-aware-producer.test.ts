@@ -44,7 +44,6 @@ describe.each(sdkProtocols)('a producer with partitioner.rack.aware, on the %s p
     [{}, [1, 3], all],
     [{ clientRack: 'a' }, [0], all],
     [{ clientRack: 'c' }, all, all],
-    [{ clientRack: '' }, all, all],
     [{ partitionerAdaptivePartitioningEnable: false }, [1, 3], all],
     [{ partitionerIgnoreKeys: true }, [1, 3], [1, 3]],
     [{ partitionerClass: 'round-robin' }, all, all],

@@ -7,7 +7,7 @@ export interface SendOptions {
   /**
    * Time limit in milliseconds, after which the call throws a `TimeoutError`. Its `outcome` is `indefinite`, because
    * the producer keeps trying to deliver the record. Only a record that is still waiting for buffer memory or metadata
-   * is cancelled, and has the outcome `definite`. A value that is not a positive number is ignored with a warning.
+   * is cancelled, and has the outcome `definite`. It must be a positive number.
    */
   readonly timeoutMs?: number | undefined;
 }

@@ -62,6 +62,8 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   readonly #transactions: Transactions | undefined;
   /** Aborts when the time limit of a `close` has passed. */
   readonly #closeLimit = new AbortController();
+  /** See `StreamSender.unreported`. */
+  readonly #unreported = new Set<KafkaError>();
   #closed: Promise<void> | undefined;
 
   /** @internal Created by `Client.producer`. */
@@ -151,8 +153,12 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
    * record fails, the call waits for all other records and then throws a `SendManyError` that lists both successes and
    * failures.
    */
-  sendMany(records: Iterable<ProducerRecord<K, V>> | AsyncIterable<ProducerRecord<K, V>>): Promise<RecordMetadata[]> {
-    return sendMany(this.#listSender(), records);
+  sendMany(records: Iterable<ProducerRecord<K, V>> | AsyncIterable<ProducerRecord<K, V>>): Promise<RecordMetadata[]>;
+  sendMany(
+    records: Iterable<ProducerRecord<K, V>> | AsyncIterable<ProducerRecord<K, V>>,
+    surplus?: unknown,
+  ): Promise<RecordMetadata[]> {
+    return sendMany(this.#listSender(), records, surplus);
   }
 
   #listSender(transaction?: OpenTransaction): ListSender<K, V> {
@@ -187,6 +193,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
     return recordStream({
       ...this.#listSender(),
       held: this.#queues.held,
+      unreported: this.#unreported,
       hold: (record, callback, signal) => this.#admission.hold(record, callback, signal),
       isBlocked: (topic) => this.#queues.isBlocked(topic) || this.#transactions?.pauses.current !== undefined,
       flush: () => this.flush(),
@@ -229,7 +236,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
       timeoutMs: this.#config['transaction.timeout.ms'],
       offer: (record, callback) => this.#admission.offer(record, callback, open),
       send: (record, options) => this.#admission.send(record, options, open),
-      sendMany: (records) => open.include(sendMany(this.#listSender(open), records)),
+      sendMany: (records, surplus) => open.include(sendMany(this.#listSender(open), records, surplus)),
       sendOffsets: (offsets, group) => this.#sendOffsets('sendOffsets', offsets, group, open),
       commit: () => transactions.commit(open),
       abort: () => transactions.abort(open),
@@ -319,7 +326,8 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   /**
    * Sends all buffered records, then closes the producer. Waits for a running `transaction` function, and aborts a
    * transaction that was begun in any other way. Records that are still pending after `timeoutMs` fail, and
-   * `error.outcome` indicates whether they may have been written. A later call can shorten that time.
+   * `error.outcome` indicates whether they may have been written. A later call can shorten that time. Throws the
+   * failure of a record of a stream that was left open.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkOptions('close', options);
@@ -328,6 +336,9 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
     const timer = timeoutMs === undefined ? undefined : timers.after(timeoutMs, () => this.#closeLimit.abort());
     this.#closed ??= this.#close(timeoutMs);
     await this.#closed.finally(() => timer?.cancel());
+    const [failure] = this.#unreported;
+    this.#unreported.clear();
+    if (failure !== undefined) throw failure;
   }
 
   /** Same as `close()`. */

@@ -13,12 +13,12 @@ import type { ProducerRecord, RecordMetadata } from '../producer-record.ts';
 import type { Serializer } from '../serialization/serde.ts';
 import type { OutgoingRecord } from './accumulator.ts';
 import type { HeldSend } from './held-sends.ts';
-import { IgnoredOptions } from './ignored-options.ts';
 import type { PartitionFunction } from './partitioner.ts';
 import type { SendOptions } from './producer-options.ts';
 import { RecordEncoder } from './record-encoder.ts';
 import type { Notify, SendCallback } from './send-callback.ts';
 import { asSendError, cancelledError, type SendQueues } from './send-queues.ts';
+import { checkRecordFields, checkSendOptions } from './send-usage.ts';
 import type { Sender } from './sender.ts';
 import type { OpenTransaction, Transactions } from './transactions/transactions.ts';
 import { copyContent, type SendCall, type WaitingSend } from './waiting-send.ts';
@@ -50,12 +50,10 @@ export class RecordAdmission<K, V> {
   /** Undefined without a `transactional.id`. */
   readonly #transactions: Transactions | undefined;
   readonly #recordBytesLimit: number;
-  readonly #ignored: IgnoredOptions;
   readonly #notify: Notify;
   readonly #hasPartitioner: boolean;
   /** The record that the application's partitioner is placing. */
   #uncopied: OutgoingRecord | undefined;
-  #hasWarnedOfMissingValue = false;
 
   constructor(parts: AdmissionParts<K, V>) {
     const { config } = parts;
@@ -66,8 +64,7 @@ export class RecordAdmission<K, V> {
     this.#notify = parts.notify;
     this.#hasPartitioner = parts.partitioner !== undefined;
     this.#transactions = parts.transactions;
-    this.#encoder = new RecordEncoder(parts.keySerializer, parts.valueSerializer, (topic) => this.#onNoValue(topic));
-    this.#ignored = new IgnoredOptions(parts.cluster.logger);
+    this.#encoder = new RecordEncoder(parts.keySerializer, parts.valueSerializer);
     this.#recordBytesLimit = Math.min(config['max.request.size'], config['buffer.memory']) - batchHeaderBytes;
   }
 
@@ -80,26 +77,27 @@ export class RecordAdmission<K, V> {
   /** Sends the record, and resolves when it is acknowledged. */
   send(record: ProducerRecord<K, V>, options?: SendOptions, transaction?: OpenTransaction): Promise<RecordMetadata> {
     return new Promise((resolve, reject) => {
-      const signal = this.#ignored.usableSignal(options?.signal);
-      const timeoutMs = this.#ignored.usableTimeout(options?.timeoutMs);
-      this.#ignored.checkOptions(options);
-      if (signal?.aborted) {
-        reject(signal.reason);
+      const { signal, timeoutMs } = options ?? {};
+      try {
+        checkSendOptions(options, record);
+        if (signal?.aborted) throw signal.reason;
+      } catch (error) {
+        reject(error);
         // A transaction must not be committed without the record.
-        return this.#transactions?.admit(transaction, reject)(cancelledError(signal), undefined);
+        const failure = signal?.aborted ? cancelledError(signal) : asSendError(error, record?.topic);
+        return this.#transactions?.admit(transaction, reject)(failure, undefined);
       }
       const topic = record?.topic;
-      const timer =
-        timeoutMs === undefined
-          ? undefined
-          : this.#cluster.runtime.timers.after(timeoutMs, () => reject(this.#timeOut(topic, timeoutMs, waiting)));
+      const timer = !timeoutMs
+        ? undefined
+        : this.#cluster.runtime.timers.after(timeoutMs, () => reject(this.#timeOut(topic, timeoutMs, waiting)));
       const settle = (error: unknown, metadata?: RecordMetadata): void => {
         timer?.cancel();
         if (metadata === undefined) reject(error);
         else resolve(metadata);
       };
       const waiting = this.#admit(record, settle, transaction);
-      if (waiting !== undefined && signal !== undefined) this.#queues.cancelOnAbort(waiting, signal, settle);
+      if (waiting !== undefined && signal) this.#queues.cancelOnAbort(waiting, signal, settle);
     });
   }
 
@@ -157,18 +155,18 @@ export class RecordAdmission<K, V> {
   }
 
   /** Returns a copy of a record that is to be scheduled, or throws. */
-  takeForLater(record: ProducerRecord<K, V>): OutgoingRecord {
-    const outgoing = this.#outgoing(record, undefined);
+  takeForLater(record: ProducerRecord<K, V>, timing: object): OutgoingRecord {
+    const outgoing = this.#outgoing(record, undefined, timing);
     copyContent(outgoing);
     return outgoing;
   }
 
-  /** Serializes and validates a record, or throws. A scheduled record has no callback. */
-  #outgoing(record: ProducerRecord<K, V>, callback: SendCallback | undefined): OutgoingRecord {
+  /** Serializes and validates a record, or throws. A scheduled record has its options instead of a callback. */
+  #outgoing(record: ProducerRecord<K, V>, callback: SendCallback | undefined, timing?: object): OutgoingRecord {
     // A partitioner is sending a record, and the serializer may reuse the bytes of the record that it is placing.
     if (this.#uncopied !== undefined) copyContent(this.#uncopied);
     const { key, value, headers: ownHeaders } = this.#encoder.encode(record);
-    this.#ignored.checkRecord(record);
+    checkRecordFields(record, timing);
     const { topic } = record;
     const headers = channels.send.hasSubscribers
       ? this.#announce({ topic, key, value, headers: [...ownHeaders] }, callback === undefined)
@@ -204,14 +202,5 @@ export class RecordAdmission<K, V> {
       const limit = `max.request.size ${this.#config['max.request.size']} and buffer.memory ${this.#config['buffer.memory']} allow`;
       throw new RecordTooLargeError(`a record of up to ${recordBytes} bytes is larger than ${limit}`, { topic });
     }
-  }
-
-  /** Only the first record is logged: an application that does this usually does it often. */
-  #onNoValue(topic: string): void {
-    if (this.#hasWarnedOfMissingValue) return;
-    this.#hasWarnedOfMissingValue = true;
-    const message =
-      "a record without a value was written as null, which deletes its key in a compacted topic; set 'value: null' if this is intended";
-    this.#cluster.logger.warn({ topic }, message);
   }
 }

@@ -3,6 +3,7 @@ import type { HeaderEntry } from '@naru/record';
 import { KafkaError, SerializationError } from '../errors.ts';
 import type { HeadersInput, HeaderValue, ProducerRecord } from '../producer-record.ts';
 import { copyOfBytes, mayShareBytes } from '../rules/own-bytes.ts';
+import { halfOfPair } from '../serialization/exact-text.ts';
 import { isNothing } from '../serialization/only-null.ts';
 import type { SerializeContext, Serializer } from '../serialization/serde.ts';
 import { catchIfPromise, messageOf } from '../thrown.ts';
@@ -20,19 +21,12 @@ const noHeaders: readonly HeaderEntry[] = Object.freeze([]);
 export class RecordEncoder<K, V> {
   readonly #key: Serializer<K> | undefined;
   readonly #value: Serializer<V> | undefined;
-  readonly #onNoValue: (topic: string) => void;
   /** The serializer of values may write into the scratch buffer that holds the key. */
   readonly #mustCopyKey: boolean;
 
-  /** `onNoValue` is called for records without a value. */
-  constructor(
-    key: Serializer<K> | undefined,
-    value: Serializer<V> | undefined,
-    onNoValue: (topic: string) => void = () => {},
-  ) {
+  constructor(key: Serializer<K> | undefined, value: Serializer<V> | undefined) {
     this.#key = key;
     this.#value = value;
-    this.#onNoValue = onNoValue;
     this.#mustCopyKey = mayShareBytes(key) && mayShareBytes(value);
   }
 
@@ -56,10 +50,7 @@ export class RecordEncoder<K, V> {
     return { key, value, headers: headers.length === 0 ? noHeaders : encodeHeaders(headers, topic) };
   }
 
-  /**
-   * A missing value is written as null, which deletes the key in a compacted topic. A typing error must not do this
-   * silently.
-   */
+  /** Null deletes the key in a compacted topic, so a typing error must not be written as null. */
   #onMissingValue(record: ProducerRecord<K, V>): void {
     if (Array.isArray(record)) throw notOneRecord();
     const { topic } = record;
@@ -72,7 +63,9 @@ export class RecordEncoder<K, V> {
       const message = `a record has no '${typo}'; did you mean 'value'? (value: null deletes a key)`;
       throw new SerializationError(message, { topic });
     }
-    if (!isNothing(this.#value)) this.#onNoValue(topic);
+    if (isNothing(this.#value)) return;
+    const message = "a record needs a value, not undefined; set 'value: null' to delete its key in a compacted topic";
+    throw new SerializationError(message, { topic });
   }
 }
 
@@ -111,7 +104,10 @@ function serialized<T>(
 /** Without a serializer, bytes are written unchanged and text as UTF-8. */
 function plain(part: string, value: unknown, topic: string): Uint8Array | null {
   if (value === null || value === undefined) return null;
-  if (typeof value === 'string') return Buffer.from(value);
+  if (typeof value === 'string') {
+    if (value.isWellFormed()) return Buffer.from(value);
+    throw new SerializationError(`the ${part} has ${halfOfPair}`, { topic });
+  }
   if (value instanceof Uint8Array) return value;
   const wanted = `${part} must be text or bytes, or needs a serializer`;
   throw new SerializationError(`${typeof value === 'object' ? 'an' : 'a'} ${typeof value} as ${wanted}`, { topic });
@@ -139,7 +135,11 @@ function encodeHeaders(headers: HeadersInput, topic: string): HeaderEntry[] {
       throw noHeadersError(topic);
     }
     const [name, value] = entry;
-    return [name, plain(`value of the header '${name}'`, value, topic)];
+    // A header often holds a message that was cut at any place, and must not keep a dead letter from being written.
+    return [
+      name,
+      typeof value === 'string' ? Buffer.from(value) : plain(`value of the header '${name}'`, value, topic),
+    ];
   });
 }
 

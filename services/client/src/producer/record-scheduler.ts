@@ -3,7 +3,6 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { ProducerConfig } from '../config.ts';
 import { IllegalStateError } from '../errors.ts';
 import type { ProducerRecord } from '../producer-record.ts';
-import { ruleWarnings } from '../schedules/rule-warnings.ts';
 import { ScheduleChanges } from '../schedules/schedule-changes.ts';
 import { newTopicMs } from '../schedules/schedule-link.ts';
 import {
@@ -43,7 +42,7 @@ export class RecordScheduler<K, V> {
     // The coordinator keeps every id in memory, so this one is shorter than a UUID.
     const { id = Buffer.from(random.nextBytes(12)).toString('base64url') } = options;
     const limits = this.#limitsOf(id, options);
-    const outgoing = this.#admission.takeForLater(record);
+    const outgoing = this.#admission.takeForLater(record, options);
     mustBe(record.timestamp === undefined, "a scheduled record gets the time of its delivery; remove its 'timestamp'");
     const { topic, bytesMax: bytes } = outgoing;
     const headers = outgoing.headers.map(([name, value]) => ({ name, value: value ?? undefined }));
@@ -60,15 +59,14 @@ export class RecordScheduler<K, V> {
     };
     const result = await this.changes.submit(topic, { id, schedule, sendNow: false }, { ...limits, bytes, prepare });
     const stored = { topic, partition: schedule.partition, id, dueAt: result.dueMs, replaced: result.wasWaiting };
-    if (timing.recurrence === undefined) return stored;
-    const ignored = ignoredTime(id, schedule, result);
-    const warnings = [...ruleWarnings(timing.recurrence), ...(ignored === undefined ? [] : [ignored])];
-    for (const warning of warnings.filter((text) => !this.#warned.has(text))) {
+    const warning = timing.recurrence && ignoredTime(id, schedule, result);
+    if (warning === undefined) return stored;
+    if (!this.#warned.has(warning)) {
       if (this.#warned.size >= warningsMax) this.#warned.clear();
       this.#warned.add(warning);
       this.#cluster.logger.warn({ topic, id, dueAt: new Date(result.dueMs).toISOString() }, warning);
     }
-    return { ...stored, ...(ignored !== undefined && { timeIgnored: true }), ...(warnings.length > 0 && { warnings }) };
+    return { ...stored, timeIgnored: true, warnings: [warning] };
   }
 
   async cancel(topic: string, id: string, options: ScheduleCallOptions): Promise<boolean> {
@@ -81,6 +79,7 @@ export class RecordScheduler<K, V> {
   /** Also checks that this producer can make the call. */
   #limitsOf(id: string, { timeoutMs, signal }: ScheduleCallOptions): ScheduleCallOptions & { timeoutMs: number } {
     checkId(id);
+    mustBe(!signal || typeof signal.addEventListener === 'function', "the option 'signal' takes an AbortSignal");
     if (this.#admission.isClosing) throw new IllegalStateError('the producer is closed');
     if (this.#config['transactional.id'] !== '') {
       throw new IllegalStateError(

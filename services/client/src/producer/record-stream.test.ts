@@ -132,3 +132,14 @@ test('queued writes keep their order if the partitioner calls the producer', asy
   for (const record of records) void writer.write(record);
   expect(await stored()).toEqual(values);
 });
+
+test('closing the producer throws the failure of a stream that was left open, unless the stream has thrown it', async () => {
+  for (const isClosed of [false, true]) {
+    const { cluster, producer } = await setUp('known topic');
+    const writer = producer.stream().getWriter();
+    await cluster.run(writer.write({ topic: 'missing', value: 'v' }), 200_000);
+    const ending = isClosed ? writer.close() : producer.close();
+    await expect(cluster.run(ending)).rejects.toThrow(UnknownTopicOrPartitionError);
+    await cluster.run(producer.close());
+  }
+});

@@ -12,6 +12,8 @@ export interface StreamSender<K, V> extends ListSender<K, V> {
   hold(record: ProducerRecord<K, V>, callback: SendCallback, signal: AbortSignal): HeldSend | undefined;
   isBlocked(topic: string): boolean;
   flush(): Promise<void>;
+  /** The failures of streams that no call has thrown. Closing the producer throws the first one. */
+  readonly unreported: Set<KafkaError>;
 }
 
 /** A call of a writer's `write`, which takes the place of its record in the stream's queue. */
@@ -35,10 +37,17 @@ export function recordStream<K, V>(producer: StreamSender<K, V>): WritableStream
   let failure: KafkaError | undefined;
   let aborting: AbortSignal;
   const onSettled: SendCallback = (error) => {
-    failure ??= error ?? undefined;
+    if (error === null || failure !== undefined) return;
+    failure = error;
+    if (!aborting.aborted) producer.unreported.add(error);
+  };
+  const throwFailure = (): void => {
+    if (failure === undefined) return;
+    producer.unreported.delete(failure);
+    throw failure;
   };
   const send = (record: ProducerRecord<K, V>): Promise<void> | undefined => {
-    if (failure !== undefined) throw failure;
+    throwFailure();
     const hasRoom = producer.send(record, onSettled, { atMs: producer.runtime.clock.monotonicMs(), isList: true });
     return hasRoom ? undefined : producer.ready(record?.topic);
   };
@@ -60,9 +69,12 @@ export function recordStream<K, V>(producer: StreamSender<K, V>): WritableStream
     },
     close: async () => {
       await producer.flush();
-      if (failure !== undefined) throw failure;
+      throwFailure();
     },
-    abort: () => producer.held.dropWithdrawn(),
+    abort: () => {
+      if (failure !== undefined) producer.unreported.delete(failure);
+      producer.held.dropWithdrawn();
+    },
   });
   const getWriter = stream.getWriter.bind(stream);
   // The sink learns nothing of a write while that is in the queue, so only the writer can take its record.

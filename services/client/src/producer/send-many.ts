@@ -3,6 +3,7 @@ import { type KafkaError, SendManyError } from '../errors.ts';
 import type { ProducerRecord, RecordMetadata } from '../producer-record.ts';
 import { EventLoopShare } from '../rules/event-loop-share.ts';
 import type { SendCallback } from './send-callback.ts';
+import { checkNoScheduling } from './send-usage.ts';
 import type { SendCall } from './waiting-send.ts';
 
 /** Reading the clock for every record of an iterator would slow it down. */
@@ -20,11 +21,13 @@ export interface ListSender<K, V> {
   isTopicKnown(topic: string): boolean;
 }
 
-/** See `Producer.sendMany`. */
+/** See `Producer.sendMany`. `surplus` is a second argument, which JavaScript lets a caller pass. */
 export async function sendMany<K, V>(
   producer: ListSender<K, V>,
   records: Iterable<ProducerRecord<K, V>> | AsyncIterable<ProducerRecord<K, V>>,
+  surplus: unknown,
 ): Promise<RecordMetadata[]> {
+  checkNoScheduling('sendMany', surplus);
   if (!(Symbol.iterator in Object(records) || Symbol.asyncIterator in Object(records))) {
     throw new TypeError('sendMany takes a list of records, each with its topic: [{ topic, key, value }]');
   }

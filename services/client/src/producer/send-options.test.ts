@@ -27,15 +27,10 @@ test('timeoutMs ends the wait for a record in a batch, which is still delivered'
   expect(await cluster.run(producer.send(record, { timeoutMs: 6_000 }))).toMatchObject({ offset: 1n });
 });
 
-test.each([0, -1, Number.NaN, '5', 5n, false, {}])(
-  'a timeoutMs of %o sets no limit, and gets one warning',
-  async (timeoutMs) => {
-    const { cluster, producer, warnings } = await setUp({ lingerMs: 100 });
-    for (const offset of [0n, 1n])
-      expect(await cluster.run(producer.send(record, { timeoutMs: timeoutMs as number }))).toMatchObject({ offset });
-    expect(warnings).toEqual([expect.stringMatching(/ignores a timeoutMs.*positive number/)]);
-  },
-);
+test.each([0, -1, Number.NaN, '5', 5n, false, {}])('a timeoutMs of %o is refused', async (timeoutMs) => {
+  const { producer } = await setUp();
+  await expect(producer.send(record, { timeoutMs } as never)).rejects.toThrow(/ignores a timeoutMs.*positive number/);
+});
 
 test('timeoutMs cancels a record that waits for metadata, and not its neighbours', async () => {
   const { cluster, producer } = await setUp();
@@ -53,17 +48,62 @@ test('a transaction does not commit without a record that timeoutMs has cancelle
   await expect(cluster.run(ended)).rejects.toThrow(/timeoutMs of 500/);
 });
 
-test('each ignored name gets one warning, and the record is sent', async () => {
+test.each([
+  [{}, { delayMs: 86_400_000 }, /option 'delayMs'.*producer\.schedule\(record, \{ delayMs \}\)/],
+  [{}, { repeatEvery: 5 }, /option 'repeatEvery'.*producer\.schedule/],
+  [{}, { timeout: 5 }, /option 'timeout'.*'timeoutMs'/],
+  [{}, { key: 'k' }, /'key' is a field of the record/],
+  [{}, { signal: new AbortController() }, /not an AbortSignal/],
+  [{ delayMs: 1 }, undefined, /field 'delayMs'.*producer\.schedule/],
+  [{ everyMs: 1 }, undefined, /field 'everyMs'.*producer\.schedule/],
+  [{ run_at: 1 }, undefined, /field 'run_at'.*producer\.schedule/],
+  [{ timeoutMs: 1 }, undefined, /pass it as an option/],
+  [{ partiton: 0 }, undefined, /did you mean 'partition'/],
+  [{ header: { a: 'b' } }, undefined, /did you mean 'headers'/],
+  [{ kye: 'k' }, undefined, /did you mean 'key'/],
+  [{ timeStamp: 1 }, undefined, /did you mean 'timestamp'/],
+  [{ value: undefined, vaule: 'v' }, undefined, /did you mean 'value'/],
+  [{ value: undefined }, undefined, /needs a value.*'value: null'/],
+  [{ key: 'cut \ud83d' }, undefined, /key has half of a surrogate pair/],
+])('a send with %o and %o is refused, and fails its transaction', async (fields, options, message) => {
+  const mistaken = { ...record, ...fields } as never;
+  const { cluster, producer } = await setUp();
+  await expect(cluster.run(producer.send(mistaken, options as object))).rejects.toThrow(message);
+  expect(cluster.log('t', 0).values).toEqual([]);
+  const other = await setUp({ transactionalId: 'x' });
+  const ended = other.producer.transaction((t) => void t.send(mistaken, options as never));
+  await expect(other.cluster.run(ended)).rejects.toThrow(message);
+});
+
+test.each([
+  [{ topic: 't', key: 'k' }, /needs a value/],
+  [{ ...record, delayMs: 5 }, /delayMs/],
+])('every way to send refuses %o', async (mistaken, message) => {
+  const { cluster, producer } = await setUp();
+  const wrong = mistaken as never;
+  const ways = [
+    () => new Promise((_, reject) => producer.send(wrong, reject)),
+    () => producer.sendMany([wrong]),
+    () => producer.sendMany([wrong].values()),
+    () => ReadableStream.from([wrong]).pipeTo(producer.stream()),
+    () => producer.schedule(wrong, { at: 0 }),
+  ];
+  for (const send of ways) await expect(cluster.run<unknown>(send())).rejects.toThrow(message);
+  expect(cluster.log('t', 0).values).toEqual([]);
+});
+
+test('sendMany refuses a delay', async () => {
+  const { producer } = await setUp();
+  await expect(Reflect.apply(producer.sendMany, producer, [[record], { delayMs: 5 }])).rejects.toThrow('schedule');
+});
+
+test('fields and options that resemble nothing are accepted without a warning', async () => {
   const { cluster, producer, warnings } = await setUp();
-  const forwarded = { ...record, offset: 5n, cron: '* * * * *' };
-  const options = { delay: 60_000, timeout: 5, timeoutMs: 9_000 };
-  await cluster.run(Promise.all([producer.send(forwarded, options), producer.send(forwarded, options)]));
-  expect(warnings).toEqual([
-    expect.stringMatching(/option 'delay'.*producer\.schedule\(record, \{ delayMs \}\)/),
-    expect.stringMatching(/option 'timeout'.*'timeoutMs'/),
-    expect.stringMatching(/field 'cron'.*producer\.schedule/),
-  ]);
-  expect(cluster.log('t', 0).values).toEqual(['v', 'v']);
+  const consumed = { ...record, offset: 5n, timestampType: 'CreateTime', leaderEpoch: 0, error: undefined };
+  const own = { ...record, id: 1, dueDate: 1, leader: 1, time: 1, day: 1, delayMs: undefined, key: 'k', keys: [] };
+  const options = { attempt: 1, signal: null, timeoutMs: null } as never;
+  await cluster.run(Promise.all([producer.send(consumed, options), producer.send(own)]));
+  expect([cluster.log('t', 0).values, warnings]).toEqual([['v', 'v'], []]);
 });
 
 test('callbacks run in the context of their producer, and not in that of another send', async () => {

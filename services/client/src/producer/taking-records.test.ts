@@ -222,9 +222,6 @@ test('headers can be a Map or Headers', async () => {
   await expect(producer.send({ topic: 't', value: 'v', headers: new Set(['a']) as never })).rejects.toThrow('pairs');
 });
 
-test('a partitioner that is no function is rejected, and a signal that is none is reported', async () => {
+test('a partitioner that is no function is rejected', async () => {
   await expect(setUp('known topic', { partitioner: {} as never })).rejects.toThrow(ConfigError);
-  const { cluster, producer, lines } = await setUp('unknown topic');
-  await cluster.run(producer.send({ topic: 't', value: 'v' }, { signal: new AbortController() as never }));
-  expect(lines).toEqual([expect.stringContaining('not an AbortSignal')]);
 });

@@ -99,9 +99,6 @@ export class TopicRoute implements TopicLoad {
   }
 }
 
-const missingRack =
-  "'partitioner.rack.aware' has no effect without 'client.rack'; set it to the broker.rack of the nearest brokers";
-
 /** The rack `ZONE` includes the brokers with the rack `ZONE/HOST`, as it does for consumers. */
 function isInRack(brokerRack: string | undefined, clientRack: string): boolean {
   return brokerRack !== undefined && `${brokerRack}/`.startsWith(`${clientRack}/`);
@@ -131,8 +128,6 @@ export class TopicRouter {
     this.#accumulator = accumulator;
     const kind = config['partitioner.class'];
     const rack = config['partitioner.rack.aware'] ? config['client.rack'].trim() : undefined;
-    // Kafka rejects this combination, but earlier releases of the SDK accepted it.
-    if (rack === '') cluster.logger.warn({}, missingRack);
     this.#settings = {
       partitioner: custom ?? (kind === 'round-robin' ? roundRobin() : undefined),
       ignoresKeys: kind === 'uniform-sticky' || config['partitioner.ignore.keys'],

@@ -1,5 +1,6 @@
 import type { schedules } from '@naru/rpc';
 import { checkOptions, isCount, isObject, isText, mustBe } from '../usage.ts';
+import { checkRule } from './mistaken-rules.ts';
 
 /** Limits the wait of a call. A change that has already been sent may still be made. */
 export interface ScheduleCallOptions {
@@ -37,7 +38,7 @@ export interface ScheduleResult {
   readonly replaced: boolean;
   /** Present if a waiting record with the same rule has kept its time, although the call asked for another. */
   readonly timeIgnored?: true;
-  /** Present if the schedule may not mean what was intended. The producer also logs these texts. */
+  /** Present with `timeIgnored`, and says how to move the time. The producer also logs it. */
   readonly warnings?: readonly string[];
 }
 
@@ -68,6 +69,7 @@ export function timingOf(options: ScheduleOptions): Omit<schedules.NewSchedule, 
   // `instanceof` would not recognize the dates of a test runner's sandbox.
   const atMs = wholeMs('at', typeof at === 'object' ? (at?.getTime?.() ?? Number.NaN) : at);
   const recurrence = { everyMs: wholeMs('everyMs', everyMs) ?? 0, cron: cron ?? '', timeZone: timeZone ?? '' };
+  if (cron !== undefined) checkRule(recurrence);
   // A delay that is computed from a deadline is negative once that deadline has passed.
   const delay = wholeMs('delayMs', Number.isFinite(delayMs) ? Math.max(0, delayMs as number) : delayMs);
   return { atMs, delayMs: delay, recurrence: repeats ? recurrence : undefined, reschedule };

@@ -11,6 +11,7 @@ export interface TransactionParts<K, V> {
   readonly offer: (record: ProducerRecord<K, V>, callback: SendCallback) => boolean;
   readonly sendMany: (
     records: Iterable<ProducerRecord<K, V>> | AsyncIterable<ProducerRecord<K, V>>,
+    surplus: unknown,
   ) => Promise<RecordMetadata[]>;
   readonly sendOffsets: (offsets: readonly OffsetToCommit[], group: GroupOfOffsets) => Promise<void>;
   readonly commit: () => Promise<void>;
@@ -51,8 +52,12 @@ export class Transaction<K = Uint8Array | string, V = Uint8Array | string> {
   }
 
   /** Adds records, as `Producer.sendMany` does. */
-  sendMany(records: Iterable<ProducerRecord<K, V>> | AsyncIterable<ProducerRecord<K, V>>): Promise<RecordMetadata[]> {
-    return handled(this.#parts.sendMany(records));
+  sendMany(records: Iterable<ProducerRecord<K, V>> | AsyncIterable<ProducerRecord<K, V>>): Promise<RecordMetadata[]>;
+  sendMany(
+    records: Iterable<ProducerRecord<K, V>> | AsyncIterable<ProducerRecord<K, V>>,
+    surplus?: unknown,
+  ): Promise<RecordMetadata[]> {
+    return handled(this.#parts.sendMany(records, surplus));
   }
 
   /**

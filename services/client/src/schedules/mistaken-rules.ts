@@ -17,31 +17,34 @@ const usualZones: Readonly<Record<string, string>> = {
 };
 const days = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'];
 
-export function ruleWarnings({ cron, timeZone }: schedules.Recurrence): string[] {
-  return [zoneWarning(timeZone), dialectWarning(cron.trim().split(/\s+/))].filter((text) => text !== undefined);
+/** Throws a `TypeError` with the actual meaning of such a rule, and the spelling of the probable one. */
+export function checkRule({ cron, timeZone }: schedules.Recurrence): void {
+  const mistakes = [zoneMistake(timeZone), dialectMistake(cron.trim().split(/\s+/))].filter((text) => text !== undefined);
+  if (mistakes.length > 0) throw new TypeError(mistakes.join('. Also, '));
 }
 
-function zoneWarning(timeZone: string): string | undefined {
+function zoneMistake(timeZone: string): string | undefined {
   const name = timeZone.toUpperCase();
   if (!/^[A-Z]{3}$/.test(name) || plainZones.includes(name)) return undefined;
   const usual = usualZones[name];
   if (name === 'EST' || name === 'MST')
-    return `the time zone '${timeZone}' has no summer time; for a zone that has, write '${usual}'`;
+    return `the time zone '${timeZone}' has no summer time; for a zone that has, write '${usual}', and otherwise 'Etc/GMT+${name === 'EST' ? 5 : 7}'`;
   const actual = resolved(timeZone);
+  if (actual === undefined) return undefined;
   const spelling = usual === undefined ? `'${actual}'` : `'${usual}' if you mean that zone, and otherwise '${actual}'`;
   return `the time zone '${timeZone}' is not an IANA name, and means ${actual}; write ${spelling}`;
 }
 
-/** The broker has accepted the zone, so a runtime that does not know it must not fail the call. */
-function resolved(timeZone: string): string {
+/** Returns undefined for an unknown zone, which the broker refuses. */
+function resolved(timeZone: string): string | undefined {
   try {
     return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
   } catch {
-    return 'a zone of the form Area/City';
+    return undefined;
   }
 }
 
-function dialectWarning(fields: readonly string[]): string | undefined {
+function dialectMistake(fields: readonly string[]): string | undefined {
   const named = `the cron expression '${fields.join(' ')}'`;
   // AWS requires `?` in one of its fields for days, which are the hour and the month if seconds come first.
   if (fields.length === 6 && (fields[2] === '?' || fields[4] === '?')) {
@@ -61,7 +64,7 @@ function dialectWarning(fields: readonly string[]): string | undefined {
   const isRestricted = (field: string): boolean => field !== '*' && field !== '?' && !field.startsWith('+');
   if ([day, weekday].every(isRestricted) && [day, weekday].some((field) => field.startsWith('*'))) {
     const spelling = `to require both, as Debian's cron does here, write '${withWeekday(`+${weekday}`)}'`;
-    return `${named} matches if either the day of the month or the day of the week does; ${spelling}`;
+    return `${named} matches if either the day of the month or the day of the week does; ${spelling}. For either, replace '*' with a range`;
   }
   return undefined;
 }
