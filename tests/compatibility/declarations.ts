@@ -52,17 +52,22 @@ export function compareDeclarations(project: string, folder: string, promised: r
   if (entries.length === 0) throw new Error(`${released} has no packages`);
   const isPromised = (name: string): boolean => promised.includes(name);
   const releasedClasses = new Map<string, string>();
+  const incomplete = new Set<string>();
   const chained = new Set<string>();
   // Private members would make classes nominal. Only the public members must be compatible.
   copyDeclarations(released, released, (whole, name) => {
     const text = whole.replaceAll(wholeMembers, (member, memberName) => (isPromised(memberName) ? member : ''));
-    if (name === 'Admin' || text !== whole || text.match(privateMembers))
-      releasedClasses.set(name, `${releasedClasses.get(name) ?? ''}${text}`);
+    // Several packages may have a class with this name.
+    releasedClasses.set(name, `${releasedClasses.get(name) ?? ''}${text}`);
+    if (name === 'Admin' || text !== whole || text.match(privateMembers)) incomplete.add(name);
     for (const each of text.match(chainedClasses) ?? []) chained.add(each);
     return text.replaceAll(privateMembers, '').replaceAll(chainedClasses, `import('${folder}/check.js').streams.$&`);
   });
   copyDeclarations(project, folder, (text, name) =>
-    withOptionalAdditions(text, releasedClasses.get(name) ?? text).replaceAll(privateMembers, ''),
+    withOptionalAdditions(text, incomplete.has(name) ? releasedClasses.get(name)! : text).replaceAll(
+      privateMembers,
+      '',
+    ),
   );
   const statements = entries.flatMap(([name, file], i) => [
     `import * as current${i} from '${name}';`,
