@@ -189,7 +189,7 @@ export class Client {
     if (this.#isClosing) throw new IllegalStateError('the client is closed');
     checkWorkerOptions(options);
     const { topics, concurrency, retry, deadLetter, jobTimeoutMs, key, value, onSettled, signal, ...rest } = options;
-    const { pauseOnOutage, rateLimit, skipSuperseded, orderBy, ...given } = rest;
+    const { pauseOnOutage, rateLimit, skipSuperseded, orderBy, checkGroupSettings, ...given } = rest;
     const settings = this.#used('consumer', given);
     const config = parseWorkerConfig(this.#settings, settings);
     this.#review.log('consumer', settings, this.#settings);

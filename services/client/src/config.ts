@@ -484,11 +484,11 @@ export function parseConsumerConfig(client: CommonConfigInput, input: ConsumerCo
 /** In a share group, these are settings of the group, with the prefix `share.`. */
 const ofShareGroup = ['auto.offset.reset', 'session.timeout.ms', 'heartbeat.interval.ms'];
 
-/**
- * Checks a worker's settings as `parseProducerConfig` does. The client's defaults for consumers are no error. Unlike a
- * consumer, a worker has `read_committed` only if that is explicit.
- */
-export function parseWorkerConfig(client: CommonConfigInput, input: WorkerConfigInput): ConsumerConfig {
+/** A group's `share.isolation.level` replaces the worker's default, but must not weaken an explicit level. */
+export type WorkerConfig = ConsumerConfig & { readonly insistsOnCommitted: boolean };
+
+/** Checks a worker's settings as `parseProducerConfig` does. The client's defaults for consumers are no error. */
+export function parseWorkerConfig(client: CommonConfigInput, input: WorkerConfigInput): WorkerConfig {
   const own: readonly string[] = [...Object.keys(commonSettings), ...workerKeys];
   const keys = Object.keys(consumerSettings) as (keyof typeof consumerSettings)[];
   const foreign = keys.filter((key) => !own.includes(key) && consumer.isGiven(key, input));
@@ -500,7 +500,8 @@ export function parseWorkerConfig(client: CommonConfigInput, input: WorkerConfig
       return `'${key}' does not apply to a worker: ${fix}`;
     }),
   ]);
-  return consumer.isGiven('isolation.level', settings) ? values : { ...values, 'isolation.level': 'read_uncommitted' };
+  const isCommitted = values['isolation.level'] === 'read_committed';
+  return { ...values, insistsOnCommitted: isCommitted && consumer.isGiven('isolation.level', settings) };
 }
 
 /** Checks an admin's settings as `parseProducerConfig` does. */

@@ -329,6 +329,14 @@ const settings: readonly Difference[] = [
     ],
   },
   {
+    subject: 'The defaults of `share.auto.offset.reset` and `share.isolation.level`',
+    naru: '`earliest` and `read_committed`',
+    kafka: '`latest` and `read_uncommitted`',
+    mismatches: [
+      /\[share\.(auto\.offset\.reset|isolation\.level)\]\.(value|synonyms):.*(earliest|read_committed).* instead of .*(latest|read_uncommitted)/,
+    ],
+  },
+  {
     subject: '`listeners`, `listener.security.protocol.map` and `sasl.enabled.mechanisms`',
     naru: 'Read-only',
     kafka: 'Dynamic',

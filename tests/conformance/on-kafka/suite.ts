@@ -9,6 +9,7 @@ import { lostStreamsAssignment } from './streams-heartbeat.ts';
 import { throttlingScenarios } from './throttling.ts';
 import { wordCount } from './word-count.ts';
 import { withoutShareGroups, workerScenarios } from './worker.ts';
+import { unsafeDefaultScenarios, workerDefaultScenarios } from './worker-defaults.ts';
 
 /** Tests the SDK and Streams against a release of Apache Kafka. Both must detect the type of broker automatically. */
 export function sdkOnKafka(version: string, only = /./): OwnSuite {
@@ -22,7 +23,9 @@ export function sdkOnKafka(version: string, only = /./): OwnSuite {
         "the broker's newest protocol of transactions": usesTransactionVersion(isRecent ? 2 : 1),
         ...(isRecent && scenariosSinceKafka4),
         ...(isRecent && { 'a lost assignment of a streams group': lostStreamsAssignment(broker.bootstrapServers) }),
-        ...(isRecent ? workerScenarios : { 'a worker fails without share groups': withoutShareGroups }),
+        ...(isRecent
+          ? { ...workerScenarios, ...workerDefaultScenarios, ...unsafeDefaultScenarios }
+          : { 'a worker fails without share groups': withoutShareGroups }),
         ...administrationScenarios,
         ...throttlingScenarios,
         ...securityScenarios(broker),

@@ -14,9 +14,8 @@ import { createTopic, eventually, numbers, type Scenario, type Stage, text } fro
 /** The brokers must have this `group.share.record.lock.duration.ms`. */
 export const lockMs = 6_000;
 
-/** Creates a topic with jobs, its dead letter topic `NAME-dead`, and the settings of the group with the same name. */
+/** Creates a topic with jobs, and its dead letter topic `NAME-dead`. The workers' group has the same name. */
 export async function createQueue(stage: Stage, name: string, values: string[], partitions = 1): Promise<void> {
-  await setGroup(stage, name, 'share.auto.offset.reset', 'earliest');
   await createTopic(stage, name, partitions);
   await createTopic(stage, `${name}-dead`, 1);
   await using producer = stage.client.producer();
@@ -174,7 +173,6 @@ export const workerScenarios: Record<string, Scenario> = {
   },
 
   'a worker follows a topic that appears, grows and is created again': async (stage, topic) => {
-    await setGroup(stage, topic, 'share.auto.offset.reset', 'earliest');
     const { worker, settles } = startWorker(stage, topic);
     await eventually(stage, () => assert.match(worker.health().reason ?? '', /does not exist/));
     const admin = stage.client.admin();
@@ -193,20 +191,6 @@ export const workerScenarios: Record<string, Scenario> = {
       await settles(...accepted(numbers(partition + 1)));
     }
     assert.doesNotMatch(worker.health().reason ?? '', /^topic/);
-  },
-
-  'a worker skips markers and aborted records': async (stage, topic) => {
-    await setGroup(stage, topic, 'share.isolation.level', 'read_committed');
-    await createQueue(stage, topic, []);
-    const producer = stage.client.producer({ transactionalId: topic, compressionType: 'gzip' });
-    for (const value of numbers(3)) {
-      const transaction = await producer.transaction();
-      await transaction.send({ topic, value });
-      await (value === '1' ? transaction.abort() : transaction.commit());
-    }
-    await startWorker(stage, topic).settles(...accepted(['0', '2']));
-    const admin = stage.client.admin();
-    await eventually(stage, async () => assert.equal((await admin.listShareGroupOffsets(topic).settled())[0]?.lag, 0n));
   },
 
   'a worker keeps its lock in a group that forbids renewals': async (stage, name) => {

@@ -4,6 +4,7 @@ import {
   type Api,
   allApis,
   apis,
+  decodeResponse,
   encodeResponse,
   errorCodes,
   FrameSplitter,
@@ -13,6 +14,8 @@ import {
 } from '@naru/kafka-protocol';
 import type { Connection, ConnectionHandler, Network, Runtime } from '@naru/runtime';
 
+const defaultSource = 5;
+
 export interface Service {
   /** The highest version of each API that the service offers. By default, every version is offered. */
   readonly versions?: Readonly<Record<string, number>>;
@@ -20,6 +23,8 @@ export interface Service {
   readonly authenticate?: (message: string) => number | undefined;
   /** Returns the time by which a response of the brokers is delayed. */
   readonly delayMs?: () => number;
+  /** Replaces the defaults of these settings in DescribeConfigs. */
+  readonly describedDefaults?: Readonly<Record<string, string>>;
   /** Called for each request that is forwarded. */
   readonly onRequest?: (apiName: string, version: number) => void;
 }
@@ -43,7 +48,7 @@ class ProxiedConnection implements Connection {
   readonly #upstream: Connection;
   readonly #service: Service;
   /** The responses in the order of the requests. `bytes` is undefined until the broker has responded. */
-  readonly #responses: { bytes: Uint8Array | undefined; dueMs: number }[] = [];
+  readonly #responses: { bytes: Uint8Array | undefined; dueMs: number; api: Api; apiVersion: number }[] = [];
   #handler: ConnectionHandler | undefined;
   #sessionEndMs: number | undefined;
   #reauthenticatedMs = Number.NEGATIVE_INFINITY;
@@ -64,7 +69,9 @@ class ProxiedConnection implements Connection {
         const framed = Buffer.concat([Buffer.alloc(4), frame]);
         framed.writeInt32BE(frame.length);
         const response = this.#responses.find((one) => one.bytes === undefined);
-        if (response !== undefined) this.#complete(response, framed, this.#service.delayMs?.() ?? 0);
+        if (response === undefined) continue;
+        const amended = response.api === apis.describeConfigs && this.#withDefaults(frame, response.apiVersion);
+        this.#complete(response, amended || framed, this.#service.delayMs?.() ?? 0);
       }
     };
     this.#upstream.handle({ ...handler, onData });
@@ -79,7 +86,7 @@ class ProxiedConnection implements Connection {
     const request = api.request.decode(reader, apiVersion) as { acks?: number; authBytes?: Uint8Array };
     const isOffered = apiVersion <= this.#highest(api);
     const own = this.#ownResponse(api.name, request.authBytes, isOffered);
-    const response = { bytes: undefined, dueMs: 0 };
+    const response = { bytes: undefined, dueMs: 0, api, apiVersion };
     if (request.acks !== 0) this.#responses.push(response);
     if (own !== undefined) {
       const encoded = encodeResponse(api, isOffered ? apiVersion : 0, correlationId, own as never);
@@ -104,6 +111,17 @@ class ProxiedConnection implements Connection {
 
   #highest({ name, versions }: Api): number {
     return this.#service.versions === undefined ? versions.max : (this.#service.versions[name] ?? -1);
+  }
+
+  #withDefaults(frame: Uint8Array, version: number): Uint8Array | undefined {
+    const { describedDefaults } = this.#service;
+    if (describedDefaults === undefined) return undefined;
+    const { correlationId, response } = decodeResponse(apis.describeConfigs, version, frame);
+    for (const entry of response.results.flatMap(({ configs }) => configs)) {
+      const value = describedDefaults[entry.name];
+      if (value !== undefined && entry.configSource === defaultSource) Object.assign(entry, { value });
+    }
+    return Buffer.concat(encodeResponse(apis.describeConfigs, version, correlationId, response));
   }
 
   #ownResponse(apiName: string, authBytes: Uint8Array | undefined, isOffered: boolean): object | undefined {

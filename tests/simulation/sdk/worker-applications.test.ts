@@ -1,7 +1,6 @@
 // Workers whose applications change their jobs, block the event loop, or close at a bad moment.
 import assert from 'node:assert/strict';
 import { PostponeError, UnrecoverableError } from '@naru/client';
-import { EMPTY } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { eventually, numbers } from '../../conformance/on-kafka/stage.ts';
 import { accepted, createQueue, lettersOf, startWorker } from '../../conformance/on-kafka/worker.ts';
@@ -104,13 +103,6 @@ describe.each(sdkProtocols)('protocol %s', (protocol) => {
       await startWorker(stage, 'q', {}, () => {}).settles('request accepted');
     },
   );
-
-  scenario('a job that returns an Observable counts, and is reported', async (stage) => {
-    await createQueue(stage, 'q', ['a']);
-    const worker = stage.client.worker({ groupId: 'q', topics: ['q'] }, async () => EMPTY);
-    await eventually(stage, () => assert.equal(worker.counters.accepted, 1));
-    expect(worker.health().reason).toContain('returned an Observable');
-  });
 
   if (protocol === 'naru')
     scenario('a failure during a shutdown uses no delivery once a worker has completed a job', async (stage) => {

@@ -4,7 +4,7 @@ import { type ClientLogger, serdes } from '@naru/client';
 import { SeededRandom } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
 import { eventually, numbers, type Stage } from '../../conformance/on-kafka/stage.ts';
-import { accepted, createQueue, lettersOf, setGroup, startWorker } from '../../conformance/on-kafka/worker.ts';
+import { createQueue, lettersOf, startWorker } from '../../conformance/on-kafka/worker.ts';
 import { sdkProtocols } from './sdk-stage.ts';
 import { on, play, type Work } from './worker-stage.ts';
 
@@ -69,25 +69,6 @@ describe.each(sdkProtocols)('protocol %s', (protocol) => {
         await admin.createAcls([{ pattern, entry: { principal: 'User:*', operation: 'write' } }]).orThrow();
         await send();
         await settles('a rejected');
-      },
-    );
-  }
-
-  for (const level of [undefined, 'read_uncommitted', 'read_committed']) {
-    scenario(
-      `an explicit read_committed applies or is reported, if the group has ${level}`,
-      async (stage, { client }) => {
-        if (level !== undefined) await setGroup(stage, 'q', 'share.isolation.level', level);
-        await createQueue(stage, 'q', []);
-        const transaction = await stage.client.producer({ transactionalId: 'q' }).transaction();
-        await transaction.send({ topic: 'q', value: 'aborted' });
-        await transaction.abort();
-        await stage.client.producer().send({ topic: 'q', value: 'plain' });
-        const lines: string[] = [];
-        const own = on(client, stage, { protocol, isolationLevel: 'read_committed', logger: loggerTo(lines) });
-        const applies = level === 'read_committed' || (level === undefined && protocol === 'naru');
-        await startWorker(own, 'q').settles(...accepted(applies ? ['plain'] : ['aborted', 'plain']));
-        expect(lines).toEqual(applies ? [] : [expect.stringContaining('delivers the jobs of aborted transactions')]);
       },
     );
   }

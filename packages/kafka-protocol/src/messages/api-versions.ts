@@ -28,5 +28,7 @@ export const apiVersions = defineApi({
       { versions: '3+', tag: 2, default: [] },
     ),
     zkMigrationReady: bool({ versions: '3+', tag: 3, default: false }),
+    /** Naru's own tag: by default, a share group starts at the earliest offset and reads only committed records. */
+    hasSafeShareDefaults: bool({ versions: '3+', tag: 10_000, default: false }),
   },
 });

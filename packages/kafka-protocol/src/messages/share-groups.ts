@@ -129,6 +129,8 @@ export const shareFetch = defineApi({
     isRenewAck,
     topics: acknowledgements,
     forgottenTopics: structs({ topicId: uuid(), partitions: array(int32()) }, { default: [] }),
+    /** Naru's own tag, which Kafka ignores: the member wants uncommitted records, unless its group decides. */
+    readUncommitted: bool({ tag: 10_000, default: false }),
   },
   response: {
     ...outcome,

@@ -26,7 +26,7 @@ test('values that release 0.3.0 stored are loaded within the limits, and only a 
   ]);
   const metadata = { image: { ...emptyImage, resourceConfigs: new Map([['group:g', stored]]) } };
   const settingsOf = shareSettingsReader(metadata, broker);
-  expect(settingsOf('g')).toMatchObject({ lockDurationMs: 15_000, locksMax: 4_000, reset: undefined });
+  expect(settingsOf('g')).toMatchObject({ lockDurationMs: 15_000, locksMax: 4_000, reset: { kind: 'earliest' } });
   expect(settingsOf('g')).toBe(settingsOf('g'));
   const group = { type: 'group', name: 'g' };
   const strict = { ...broker, 'group.share.strict.settings.enable': true };

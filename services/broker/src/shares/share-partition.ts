@@ -1,7 +1,7 @@
 import type { Logger } from '@naru/observability';
 import type { shares } from '@naru/rpc';
 import { Alarm, backoffMs, type Clock, releaseAll, type Timers } from '@naru/runtime';
-import { readsCommitted, type ShareSettings } from '../groups/share/share-settings.ts';
+import type { ShareSettings } from '../groups/share/share-settings.ts';
 import { isCompacted } from '../log/log-config.ts';
 import type { MemoryBudget } from '../memory/budget.ts';
 import type { Client } from '../memory/owners.ts';
@@ -361,7 +361,8 @@ export class SharePartition implements Watcher {
   }
 
   get #isolation(): Isolation {
-    return readsCommitted(this.#settings, this.#committedReaders.size > 0) ? 'read_committed' : 'read_uncommitted';
+    const isWanted = this.#committedReaders.size > 0 || this.#subscribers.size === 0;
+    return (this.#settings.isReadCommitted ?? isWanted) ? 'read_committed' : 'read_uncommitted';
   }
 
   #newCache(): BatchCache {

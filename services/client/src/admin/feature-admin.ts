@@ -1,7 +1,6 @@
 import { apis, type Decoded, errorCodes } from '@naru/kafka-protocol';
 import { toAnyBroker, toBroker, toController } from '../cluster/broker-calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { apiVersionsRequest } from '../kafka/connection.ts';
 import { isCount, mustBe } from '../usage.ts';
 import type { TimeLimit } from './call-runner.ts';
 import { toError } from './conversions.ts';
@@ -92,9 +91,6 @@ export class FeatureAdmin {
     limit: TimeLimit,
   ): Promise<Decoded<typeof apis.apiVersions.response.fields>> {
     const target = brokerId === undefined ? toAnyBroker : toBroker(brokerId);
-    return this.#cluster.calls.sendKafka(target, apis.apiVersions, apiVersionsRequest, {
-      deadlineMs: limit.deadlineMs(),
-      check: ({ errorCode }) => toError(errorCode, ''),
-    });
+    return this.#cluster.calls.apiVersions(target, limit.deadlineMs());
   }
 }

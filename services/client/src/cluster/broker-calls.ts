@@ -1,10 +1,10 @@
-import type { Api, Decoded, Encodable, Fields } from '@naru/kafka-protocol';
+import { type Api, apis, type Decoded, type Encodable, type Fields } from '@naru/kafka-protocol';
 import { brokerMethods, type RpcChannel, type UnaryMethod } from '@naru/rpc';
 import { peerTimers, sleep } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
 import { DisconnectError, type KafkaError, TimeoutError } from '../errors.ts';
-import { errorFromCall } from '../errors-from-wire.ts';
-import type { WantedVersions } from '../kafka/connection.ts';
+import { errorFromCall, errorFromCode } from '../errors-from-wire.ts';
+import { apiVersionsRequest, type WantedVersions } from '../kafka/connection.ts';
 import type { CallLimits } from '../kafka/connection-pool.ts';
 import type { BrokerConnections } from './broker-connections.ts';
 import type { BrokerLink } from './broker-link.ts';
@@ -113,6 +113,14 @@ export class BrokerCalls {
         signal,
       ),
     );
+  }
+
+  /** Requests the versions and features of a broker. */
+  apiVersions(target: Target, deadlineMs: number): Promise<Decoded<typeof apis.apiVersions.response.fields>> {
+    return this.sendKafka(target, apis.apiVersions, apiVersionsRequest, {
+      deadlineMs,
+      check: ({ errorCode }) => (errorCode === 0 ? undefined : errorFromCode(errorCode, '')),
+    });
   }
 
   /** Sends one attempt to a broker id or a target. Fails with a `KafkaError`. */

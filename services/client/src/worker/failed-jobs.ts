@@ -6,7 +6,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { type DeadLetterWriter, describeError, placeOf } from '../consumer/record-runner.ts';
 import type { ConsumerRecord, Deserializers } from '../consumer-record.ts';
 import { JobTimeoutError, type KafkaError } from '../errors.ts';
-import type { ObservableResults } from '../rules/observable-results.ts';
+import { ReturnedGeneratorError, returnedWork } from '../rules/returned-work.ts';
 import type { Attempt, Failure } from './attempt.ts';
 import type { Job } from './job.ts';
 import type { OutageDetector } from './outage-detector.ts';
@@ -22,6 +22,8 @@ export interface FailedJobsParts<K, V> {
   deliveryLimit(): number;
   /** Runs a job again within the same delivery. */
   requeue(job: Job): void;
+  /** Ends the worker. */
+  stop(error: ReturnedGeneratorError): void;
 }
 
 const defaultBackoffMs = 1_000;
@@ -32,13 +34,11 @@ export class FailedJobs<K, V> {
   /** Ends the waits of the jobs that are `delayed` or `dead`, which have a lock but no handler. */
   readonly #waits = new Map<Job, AbortController>();
   readonly #inContext = captureContext();
-  readonly #results: ObservableResults;
   #isClosing = false;
   /** Whether a failure counts against no job, because the application may have closed what the job needs. */
   #isExcusing = false;
 
-  constructor(parts: FailedJobsParts<K, V>, results: ObservableResults) {
-    this.#results = results;
+  constructor(parts: FailedJobsParts<K, V>) {
     this.#parts = parts;
   }
 
@@ -149,6 +149,7 @@ export class FailedJobs<K, V> {
         cluster.problems.clear('dead letter');
         return ackTypes.deadLettered;
       } catch (cause) {
+        if (cause instanceof ReturnedGeneratorError) this.#parts.stop(cause);
         const problem = `the dead letter of ${job} cannot be written: ${describeError(cause).message}`;
         cluster.problems.report('dead letter', () => problem, { logAfterMs: 0 });
         if (this.#isClosing) break;
@@ -170,7 +171,7 @@ export class FailedJobs<K, V> {
       job.restore(record);
       record = job.record;
     }
-    this.#results.check(await deadLetter?.(record, error, signal), 'the function deadLetter');
+    await returnedWork(await deadLetter?.(record, error, signal), 'the function deadLetter', signal);
   }
 
   /** A function that never settles would otherwise keep the job locked without any report. */

@@ -1,75 +1,110 @@
-import { brokerMethods } from '@naru/rpc';
-import { toAnyBroker, toBroker } from '../cluster/broker-calls.ts';
+// Apache Kafka, and Naru before 0.10.0 over Kafka's protocol, let a share group skip the waiting jobs and run those of
+// aborted transactions. Only the group's settings can prevent that, and each leader applies the ones that it knows.
+
+import { type broker, brokerMethods } from '@naru/rpc';
+import { sleep } from '@naru/runtime';
+import { toBroker } from '../cluster/broker-calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { ConfigError } from '../errors.ts';
+import type { WorkerConfig } from '../config.ts';
+import { ConfigError, type KafkaError, TimeoutError } from '../errors.ts';
+import { errorFromCode } from '../errors-from-wire.ts';
 
-/** Kafka's default, for brokers that do not reveal the limit. */
-const defaultDeliveryLimit = 5;
+const resetKey = 'share.auto.offset.reset';
+const isolationKey = 'share.isolation.level';
+const risks: Readonly<Record<string, string>> = {
+  [resetKey]: 'skip the jobs that are already waiting',
+  [isolationKey]: 'run the jobs of aborted transactions',
+};
+/** Kafka's `ConfigSource` of a value that is set on the group. */
+const groupSource = 8;
+/** The usual time within which all brokers apply a changed setting. */
+const spreadMs = 250;
 
-/** Determines the settings of a share group, and reports those that contradict the options of the worker. */
+type Settings = Record<string, string>;
+
+/** The error of a worker that has `read_committed` as an explicit setting, if its group delivers other records. */
+export function uncommittedError(config: WorkerConfig): ConfigError {
+  const conflict = `'isolation.level' is read_committed, but group ${config['group.id']} delivers the jobs of aborted transactions`;
+  return new ConfigError(`${conflict}: set its ${isolationKey} to read_committed, or remove 'isolation.level'`);
+}
+
+/** Makes a group safe at its leaders, without changing what is set on the group. */
 export class GroupSettings {
-  /** 0 before the first heartbeat. */
-  deliveryLimit = 0;
   readonly #cluster: Cluster;
-  readonly #groupId: string;
-  readonly #attempts: number | undefined;
-  #hasCheckedIsolation = false;
+  readonly #config: WorkerConfig;
+  readonly #resource: broker.ConfigResource;
+  readonly #safe: Settings = { [resetKey]: 'earliest' };
 
-  constructor(cluster: Cluster, groupId: string, attempts: number | undefined) {
+  constructor(cluster: Cluster, config: WorkerConfig) {
     this.#cluster = cluster;
-    this.#groupId = groupId;
-    this.#attempts = attempts;
+    this.#config = config;
+    this.#resource = { type: 'group', name: config['group.id'] };
+    if (config['isolation.level'] === 'read_committed') this.#safe[isolationKey] = 'read_committed';
   }
 
-  /** `limit` is 0 if the heartbeat does not reveal it. Throws `ConfigError` if the first limit is too low. */
-  async onHeartbeat(limit: number, coordinatorId: number): Promise<void> {
-    if (this.deliveryLimit === 0 && limit > 0 && (this.#attempts ?? 0) > limit) {
-      const allowed = `group ${this.#groupId} allows ${limit} deliveries`;
-      throw new ConfigError(
-        `'retry.attempts' is ${this.#attempts}, but ${allowed}: raise its share.delivery.count.limit`,
-      );
-    }
-    this.deliveryLimit = limit || this.deliveryLimit || (await this.#limitOfBroker(coordinatorId));
-  }
-
-  /** Called when a leader has not confirmed the `read_committed` that the worker has asked for. Warns once. */
-  async checkIsolation(): Promise<void> {
-    if (this.#hasCheckedIsolation) return;
-    this.#hasCheckedIsolation = true;
-    const level = await this.#read('group', this.#groupId, 'share.isolation.level');
-    if (level === 'read_committed') return;
-    const effect = `group ${this.#groupId} ${level ? 'delivers' : 'may deliver'} the jobs of aborted transactions`;
-    this.#warn(`'isolation.level' is read_committed, but ${effect}: set its share.isolation.level to read_committed`);
-  }
-
-  /** Kafka 4.2 has only this limit. With too high an assumption, it would drop failed jobs without their letters. */
-  async #limitOfBroker(brokerId: number): Promise<number> {
-    const key = 'group.share.delivery.count.limit';
-    const limit = Number(await this.#read('broker', String(brokerId), key));
-    if (!(limit > 0)) {
-      const effect = `the worker assumes ${defaultDeliveryLimit}, and a lower limit drops jobs without their letters`;
-      const fix = 'allow DescribeConfigs on the group or, for Kafka 4.2, on the cluster';
-      this.#warn(`the delivery limit of group ${this.#groupId} cannot be read, so ${effect}: ${fix}`);
-      return defaultDeliveryLimit;
-    }
-    if ((this.#attempts ?? 0) > limit) {
-      this.#warn(`'retry.attempts' is ${this.#attempts}, but jobs get only ${limit}: raise the brokers' ${key}`);
-    }
-    return limit;
-  }
-
-  /** Returns undefined if the broker lacks the setting, refuses the request or does not respond. */
-  async #read(type: 'group' | 'broker', name: string, key: string): Promise<string | undefined> {
+  /** Resolves when the worker may fetch from this broker. Throws `ConfigError` if a retry would not help. */
+  async secureAt(brokerId: number): Promise<void> {
     const cluster = this.#cluster;
-    const route = type === 'broker' ? toBroker(Number(name)) : toAnyBroker;
     const deadlineMs = cluster.nowMs() + cluster.config['request.timeout.ms'];
-    const response = await cluster.calls
-      .send(route, brokerMethods.describeConfigs, { resources: [{ type, name }] }, { deadlineMs })
-      .catch(() => undefined);
-    return response?.results[0]?.entries.find((entry) => entry.name === key)?.value;
+    let set = await this.#missing(brokerId, deadlineMs);
+    for (let round = 0; Object.keys(set).length > 0; round++) {
+      if (cluster.nowMs() >= deadlineMs) {
+        throw new TimeoutError(`broker ${brokerId} has not learned the settings of group ${this.#resource.name}`);
+      }
+      // The first round only waits, because the broker may not know yet what an administrator has just set.
+      if (round === 1) await this.#alter(set, brokerId, deadlineMs);
+      await sleep(cluster.runtime.timers, spreadMs, cluster.closing);
+      set = await this.#missing(brokerId, deadlineMs);
+    }
   }
 
-  #warn(message: string): void {
-    if (!this.#cluster.isClosed) this.#cluster.logger.warn({}, message);
+  /** Returns the safe values of the settings in which an unsafe default applies. */
+  async #missing(brokerId: number, deadlineMs: number): Promise<Settings> {
+    const { calls } = this.#cluster;
+    const [target, request] = [toBroker(brokerId), { resources: [this.#resource] }];
+    const { results } = await calls.send(target, brokerMethods.describeConfigs, request, { deadlineMs });
+    const entries = results[0]?.entries.filter(({ name }) => name in this.#safe) ?? [];
+    if (entries.length < Object.keys(this.#safe).length) {
+      if ((await calls.apiVersions(target, deadlineMs)).hasSafeShareDefaults) return {};
+      const fix = `allow DescribeConfigs and AlterConfigs on the group, or set ${textOf(this.#safe)} on it and pass`;
+      const accept = "checkGroupSettings: false to the worker, which accepts the group's settings, even unsafe ones";
+      throw this.#refusal(this.#safe, 'read', errorOf(results[0]), `${fix} ${accept}`);
+    }
+    const set: Settings = {};
+    for (const { name, value, source } of entries) {
+      const safe = this.#safe[name] as string;
+      if (value.trim() === safe) continue;
+      if (source !== groupSource) set[name] = safe;
+      else if (name === isolationKey && this.#config.insistsOnCommitted) throw uncommittedError(this.#config);
+    }
+    return set;
   }
+
+  async #alter(set: Settings, brokerId: number, deadlineMs: number): Promise<void> {
+    const request = { resources: [{ resource: this.#resource, set, remove: [] }], validateOnly: false };
+    const { calls, logger } = this.#cluster;
+    const { results } = await calls.send(toBroker(brokerId), brokerMethods.alterConfigs, request, { deadlineMs });
+    const error = errorOf(results[0]);
+    if (error === undefined) return logger.info(set, `the worker has changed the settings of its group`);
+    const command = `kafka-configs.sh --alter --group ${this.#resource.name} --add-config ${textOf(set)}`;
+    const accept = "to accept the broker's defaults, pass checkGroupSettings: false to the worker";
+    throw this.#refusal(set, 'change', error, `allow AlterConfigs on the group, or run ${command}; ${accept}`);
+  }
+
+  #refusal(settings: Settings, verb: string, cause: KafkaError | undefined, fix: string): KafkaError {
+    if (cause?.retriable) return cause;
+    const effects = Object.keys(settings).map((name) => risks[name]);
+    const problem = `group ${this.#resource.name} may ${effects.join(' and ')}, and the worker cannot ${verb} its settings`;
+    return new ConfigError(`${problem} (${cause?.message ?? 'the broker omits them'}): ${fix}`, { cause });
+  }
+}
+
+function errorOf(result: broker.ConfigDescription | undefined): KafkaError | undefined {
+  return result?.errorCode ? errorFromCode(result.errorCode, result.errorMessage) : undefined;
+}
+
+function textOf(settings: Settings): string {
+  return Object.entries(settings)
+    .map(([name, value]) => `${name}=${value}`)
+    .join(',');
 }

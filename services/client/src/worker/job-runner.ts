@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { types } from 'node:util';
 import { ackTypes } from '@naru/rpc';
 import { formatMs } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
@@ -6,7 +7,7 @@ import { captureContext } from '../async-context.ts';
 import type { RecordHandler } from '../consumer/record-runner.ts';
 import type { ConsumerRecord } from '../consumer-record.ts';
 import { DeliveryLimitError, JobTimeoutError, type KafkaError, UnrecoverableError } from '../errors.ts';
-import { ObservableResults } from '../rules/observable-results.ts';
+import { ReturnedGeneratorError, returnedWork } from '../rules/returned-work.ts';
 import { Attempt, type Failure, JobContext } from './attempt.ts';
 import { FailedJobs, type FailedJobsParts } from './failed-jobs.ts';
 import type { Job } from './job.ts';
@@ -23,7 +24,6 @@ const callingAttempt = new AsyncLocalStorage<Attempt>();
 
 /** Runs the handler for a job within its time limit, and accepts the job or passes it to `FailedJobs`. */
 export class JobRunner<K, V> {
-  readonly results: ObservableResults;
   readonly #parts: JobRunnerParts<K, V>;
   readonly #attempts = new Map<Job, Attempt>();
   readonly #failed: FailedJobs<K, V>;
@@ -32,14 +32,23 @@ export class JobRunner<K, V> {
 
   constructor(parts: JobRunnerParts<K, V>) {
     this.#parts = parts;
-    this.results = new ObservableResults(parts.cluster.logger, () => parts.cluster.nowMs());
-    this.#failed = new FailedJobs(parts, this.results);
+    this.#failed = new FailedJobs(parts);
   }
 
   /** Whether the caller is one of the running handlers. */
   get isInHandler(): boolean {
     const attempt = callingAttempt.getStore();
     return attempt !== undefined && this.#isRunning(attempt);
+  }
+
+  /** Ends the worker before its first fetch, because Kafka's protocol counts even the delivery of a returned job. */
+  refuseGenerators(): void {
+    const { handler, options, stop } = this.#parts;
+    for (const [name, given] of Object.entries({ 'the handler': handler, deadLetter: options.deadLetter })) {
+      const fix = "make it an async function, without '*' and 'yield'";
+      if (types.isGeneratorFunction(given))
+        stop(new ReturnedGeneratorError(`${name} is a generator, so its work would not be done: ${fix}`));
+    }
   }
 
   /** Resolves when the handler has ended or timed out. */
@@ -58,7 +67,7 @@ export class JobRunner<K, V> {
         // A handler may also return because its signal has aborted, which says nothing about its dependencies.
         if (failure === undefined && !job.isEnded) outages?.onSuccess(`${job}`, serial);
         if (failure === undefined) job.acknowledge(ackTypes.accept);
-        else if (this.#isAborted) job.acknowledge(ackTypes.return);
+        else if (this.#isAborted || failure.error instanceof ReturnedGeneratorError) job.acknowledge(ackTypes.return);
         else if (!job.isEnded) this.#failed.add(attempt, failure);
         resolve();
       };
@@ -71,7 +80,10 @@ export class JobRunner<K, V> {
         keys.delete(job);
         end(failure);
       };
-      const fail = (error: unknown): void => onReturned({ error, isFinal: error instanceof UnrecoverableError });
+      const fail = (error: unknown): void => {
+        if (error instanceof ReturnedGeneratorError) this.#parts.stop(error);
+        onReturned({ error, isFinal: error instanceof UnrecoverableError });
+      };
       this.#attempts.set(job, attempt);
       keys.add(job);
       if (this.#isAborted) attempt.abort(undefined);
@@ -124,13 +136,15 @@ export class JobRunner<K, V> {
     }
     if (job.isEnded || !this.#isRunning(attempt)) return { error: attempt.controller.signal.reason };
     attempt.isDeserialized = true;
-    const result = callingAttempt.run(
+    const result: unknown = await callingAttempt.run(
       attempt,
       this.#parts.handler,
       record as ConsumerRecord<K, V>,
       new JobContext(attempt),
     );
-    this.results.check(await result, 'the handler of the worker');
+    // The signal is created on demand, and most handlers return nothing.
+    if (typeof result !== 'object') return undefined;
+    await callingAttempt.run(attempt, returnedWork, result, 'the handler of the worker', attempt.controller.signal);
     return undefined;
   }
 }

@@ -19,6 +19,8 @@ export interface SessionParts extends LockEvents {
   readonly cluster: Cluster;
   readonly config: ConsumerConfig;
   readonly start: shares.ShareSessionStart;
+  /** Returns the work that must be done before the first request to this leader, if any. */
+  prepare(brokerId: number): Promise<void> | undefined;
   /** A stale delivery has taken so long, as in a stalled process, that other workers may have run its jobs. */
   onJobs(jobs: readonly Job[], isStale: boolean): void;
   /** Called with what each delivery reveals about the group's settings. */
@@ -97,7 +99,10 @@ export class ShareSession {
       onWritable: parts.wake,
       onBroken: (error) => this.close(error),
     });
-    this.#stream.ensureOpen();
+    const open = (): unknown => this.isClosed || this.#stream.ensureOpen();
+    const prepared = parts.prepare(broker.id);
+    if (prepared === undefined) open();
+    else prepared.then(open, (error: KafkaError) => this.close(error));
   }
 
   /** Whether the session can take a demand. */

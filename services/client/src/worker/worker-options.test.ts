@@ -25,6 +25,7 @@ test.each([
   [{ value: JSON }, /^ConfigError.*'deserialize'/],
   [{ autoOffsetReset: 'latest' }, /^ConfigError.*set share.auto.offset.reset for its group/],
   [{ orderBy: 'partition' }, /'orderBy' of a worker must be 'key'/],
+  [{ checkGroupSettings: 'no' }, /'checkGroupSettings' must be true or false/],
   [{ priority: 1 }, /priority/],
 ])('a worker rejects %o', async (options, expected) => {
   const client = (await ScriptedCluster.start(1)).client();

@@ -57,6 +57,11 @@ export interface WorkerOptions<K, V> extends WorkerConfigInput {
   readonly rateLimit?: RateLimitOptions | undefined;
   /** Accepts an occurrence of a repeating record without running it if its successor is due; default: `false`. */
   readonly skipSuperseded?: boolean | undefined;
+  /**
+   * With Kafka's protocol, the worker gives its group a safe start and isolation level, and ends if it cannot. With
+   * `false`, it accepts whatever applies, which may skip waiting jobs and run aborted ones. Default: `true`.
+   */
+  readonly checkGroupSettings?: boolean | undefined;
   /** The time in milliseconds after which an attempt fails with `JobTimeoutError`; default: 5 minutes. */
   readonly jobTimeoutMs?: number | undefined;
   /** Deserializer of keys, instead of `key.deserializer`. Default: keys are bytes. */
@@ -89,7 +94,9 @@ export function checkWorkerOptions<K, V>(options: WorkerOptions<K, V>): void {
     !(hasTopics && topics.includes(deadLetter as string)) || "'deadLetter' must not be one of the worker's 'topics'",
     ['undefined', 'function'].includes(typeof onSettled) || "'onSettled' must be a function",
     signal === undefined || typeof signal?.addEventListener === 'function' || "'signal' must be an AbortSignal",
-    ['undefined', 'boolean'].includes(typeof options.skipSuperseded) || "'skipSuperseded' must be true or false",
+    ...(['skipSuperseded', 'checkGroupSettings'] as const).map(
+      (name) => ['undefined', 'boolean'].includes(typeof options[name]) || `'${name}' must be true or false`,
+    ),
     [undefined, 'key'].includes(options.orderBy) || "'orderBy' of a worker must be 'key'",
     ...rateLimitChecks(options.rateLimit),
     ...outageChecks(options.pauseOnOutage),
@@ -106,6 +113,7 @@ export function copyOfOptions<K, V>(options: WorkerOptions<K, V>): WorkerOptions
     retry: { attempts: retry?.attempts, backoffMs: retry?.backoffMs },
     onSettled: options.onSettled?.bind(options),
     orderBy: options.orderBy,
+    checkGroupSettings: options.checkGroupSettings,
     signal: options.signal,
   };
 }

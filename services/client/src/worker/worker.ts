@@ -1,15 +1,18 @@
+import type { shares } from '@naru/rpc';
 import { Alarm, formatMs, randomUuid } from '@naru/runtime';
 import { captureContext } from '../async-context.ts';
 import type { CloseOptions } from '../closing.ts';
-import type { ConsumerConfig } from '../config.ts';
+import type { WorkerConfig } from '../config.ts';
 import { closeTimeoutMs } from '../consumer/consumer-lifecycle.ts';
 import { until } from '../consumer/groups/processed-commits.ts';
 import { callingHandlerMs } from '../consumer/record-runner.ts';
 import type { ConsumerRecord } from '../consumer-record.ts';
 import { channels } from '../diagnostics/channels.ts';
-import { AuthorizationError, IllegalStateError, type KafkaError } from '../errors.ts';
+import { AuthorizationError, ConfigError, IllegalStateError, type KafkaError } from '../errors.ts';
+import type { ReturnedGeneratorError } from '../rules/returned-work.ts';
 import { checkOptions } from '../usage.ts';
-import { GroupSettings } from './group-settings.ts';
+import { DeliveryLimit } from './delivery-limit.ts';
+import { GroupSettings, uncommittedError } from './group-settings.ts';
 import type { Job } from './job.ts';
 import { JobQueue } from './job-queue.ts';
 import { JobRunner, type JobRunnerParts } from './job-runner.ts';
@@ -34,14 +37,15 @@ export interface WorkerHealth {
   readonly skippedJobs?: number;
   /** Present while the worker is paused by `pause()` or by `pauseOnOutage`. */
   readonly pausedBy?: 'application' | 'outage';
-  /** Describes a problem that the worker is retrying, or a handler that has returned an Observable. */
+  /** Describes a problem that the worker is retrying. */
   readonly reason: string | undefined;
-  /** The error that has ended the worker. */
+  /** The error that has ended the worker. It is a `TypeError` if a function has returned a generator. */
   readonly error: KafkaError | undefined;
 }
 
-interface WorkerParts<K, V> extends Omit<JobRunnerParts<K, V>, 'outages' | 'deliveryLimit' | 'requeue' | 'keys'> {
-  readonly config: ConsumerConfig;
+interface WorkerParts<K, V>
+  extends Omit<JobRunnerParts<K, V>, 'outages' | 'deliveryLimit' | 'requeue' | 'keys' | 'stop'> {
+  readonly config: WorkerConfig;
   /** The producers of dead letters. */
   readonly producers: readonly { close(options: CloseOptions): Promise<void> }[];
 }
@@ -100,12 +104,13 @@ export class Worker<K = Buffer, V = Buffer> {
     const { cluster, config, options } = parts;
     const { topics, concurrency = 1, pauseOnOutage, signal } = options;
     const wake = (): void => this.#wake();
-    const settings = new GroupSettings(cluster, config['group.id'], options.retry?.attempts);
-    const deliveryLimit = (): number => settings.deliveryLimit;
+    const settings = options.checkGroupSettings === false ? undefined : new GroupSettings(cluster, config);
+    const limit = new DeliveryLimit(cluster, config['group.id'], options.retry?.attempts);
+    const deliveryLimit = (): number => limit.value;
+    const isKafka = (): boolean => cluster.connections.protocol === 'kafka';
     const outages = pauseOnOutage
       ? new OutageDetector(cluster, pauseOnOutage === true ? {} : pauseOnOutage)
       : undefined;
-    const readCommitted = config['isolation.level'] === 'read_committed';
     const memberId = randomUuid(cluster.runtime.random);
     this.#parts = parts;
     this.#name = { clientId: config['client.id'], groupId: config['group.id'], memberId };
@@ -113,7 +118,12 @@ export class Worker<K = Buffer, V = Buffer> {
     this.#alarm = new Alarm(cluster.runtime.clock, cluster.runtime.timers, wake);
     this.#stallLimit = new StallLimit(concurrency);
     const common = { cluster, outages, deliveryLimit, keys: new RunningKeys(cluster) };
-    this.#runner = new JobRunner({ ...parts, ...common, requeue: (job) => this.#queue.add([job], false) });
+    this.#runner = new JobRunner({
+      ...parts,
+      ...common,
+      requeue: (job) => this.#queue.add([job], false),
+      stop: (error) => this.#fail(error),
+    });
     this.#queue = new JobQueue({
       ...common,
       stallLimit: this.#stallLimit,
@@ -126,18 +136,12 @@ export class Worker<K = Buffer, V = Buffer> {
       cluster,
       config,
       wake,
-      start: {
-        ...this.#name,
-        revision: sessionRevision,
-        readCommitted,
-        ordersByKey: options.orderBy && true,
-        writesDeadLetters: parts.deadLetter !== undefined,
-        deadLetterTopic: typeof options.deadLetter === 'string' ? options.deadLetter : undefined,
-      },
+      start: this.#sessionStart(),
+      prepare: (brokerId) => (isKafka() ? settings?.secureAt(brokerId) : undefined),
       onSettings: (applied) => {
         this.#checkOrder(applied.revision ?? 0);
         this.#lockDurationMs = applied.lockDurationMs || this.#lockDurationMs;
-        if (readCommitted && !applied.readCommitted) void settings.checkIsolation();
+        if (config.insistsOnCommitted && !isKafka() && !applied.readCommitted) this.#fail(uncommittedError(config));
       },
       onJobs: (jobs, isStale) => this.#queue.add(jobs, isStale),
       onEnded: (job, outcome, error) => this.#onEnded(job, outcome, error),
@@ -147,7 +151,7 @@ export class Worker<K = Buffer, V = Buffer> {
     this.#membership = new ShareMembership(cluster, { ...this.#name, rackId: config['client.rack'], subscribedTopics });
     this.#membership
       .run(async ({ deliveryCountLimit }, coordinatorId) => {
-        await settings.onHeartbeat(deliveryCountLimit, coordinatorId);
+        await limit.onHeartbeat(deliveryCountLimit, coordinatorId);
         this.#route();
       })
       .catch((error) => this.#fail(error));
@@ -158,6 +162,7 @@ export class Worker<K = Buffer, V = Buffer> {
     this.done = this.#closed.then(() => this.#error && Promise.reject(this.#error));
     signal?.addEventListener('abort', () => this.#beginClose(), { signal: cluster.closing });
     if (signal?.aborted) this.#beginClose();
+    this.#runner.refuseGenerators();
   }
 
   /** The number of attempts with each outcome. */
@@ -179,7 +184,7 @@ export class Worker<K = Buffer, V = Buffer> {
       runningJobs: this.#queue.runningCount,
       ...(this.#parts.options.skipSuperseded ? { skippedJobs: this.#queue.skippedCount } : {}),
       ...(isPaused || isProbing ? { pausedBy: isPaused ? 'application' : 'outage' } : {}),
-      reason: problems.reason ?? this.#runner.results.reason,
+      reason: problems.reason,
       error: this.#error,
     };
   }
@@ -218,6 +223,20 @@ export class Worker<K = Buffer, V = Buffer> {
   /** Same as `close()`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #sessionStart(): shares.ShareSessionStart {
+    const { config, options, deadLetter } = this.#parts;
+    const readCommitted = config['isolation.level'] === 'read_committed';
+    return {
+      ...this.#name,
+      revision: sessionRevision,
+      readCommitted,
+      readUncommitted: !readCommitted,
+      ordersByKey: options.orderBy && true,
+      writesDeadLetters: deadLetter !== undefined,
+      deadLetterTopic: typeof options.deadLetter === 'string' ? options.deadLetter : undefined,
+    };
   }
 
   /** A closing worker returns the jobs that it receives. */
@@ -286,7 +305,7 @@ export class Worker<K = Buffer, V = Buffer> {
 
   #onError(error: KafkaError): void {
     const { metadata, problems, config } = this.#parts.cluster;
-    if (error.fatal || error instanceof AuthorizationError) this.#fail(error);
+    if (error.fatal || error instanceof AuthorizationError || error instanceof ConfigError) this.#fail(error);
     if (this.#parts.options.orderBy && isOrderRefusal(error)) this.#fail(error);
     // An error that does not recur at the next retry expires before it is logged.
     const expiryMs = 2 * config['retry.backoff.max.ms'];
@@ -294,8 +313,8 @@ export class Worker<K = Buffer, V = Buffer> {
     metadata.requestRefresh();
   }
 
-  #fail(error: KafkaError): void {
-    this.#error ??= error;
+  #fail(error: KafkaError | ReturnedGeneratorError): void {
+    this.#error ??= error as KafkaError;
     this.#beginClose();
   }
 

@@ -60,6 +60,7 @@ function workerOptions(program: Program, inputs: Inputs, mayOrder: boolean): Wor
       pauseOnOutage: { failedJobs: 2, probeIntervalMs: 100 },
       rateLimit: { jobs: 3, perMs: 50 },
       skipSuperseded: true,
+      checkGroupSettings: false,
       jobTimeoutMs: 300,
       signal: program.signal(),
     },

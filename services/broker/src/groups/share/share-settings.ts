@@ -10,11 +10,9 @@ export interface ShareSettings {
   readonly lockDurationMs: number;
   readonly deliveryCountLimit: number;
   readonly locksMax: number;
-  /** Undefined if the group does not set it. The default then depends on the protocol. */
-  readonly reset: ShareReset | undefined;
-  readonly isReadCommitted: boolean;
-  /** Whether the group sets `share.isolation.level`. */
-  readonly hasIsolationLevel?: boolean;
+  readonly reset: ShareReset;
+  /** Undefined if the group does not set `share.isolation.level`. Its members then decide. */
+  readonly isReadCommitted: boolean | undefined;
   readonly canRenew: boolean;
   readonly retryBackoffMs: number;
   readonly retryBackoffMaxMs: number;
@@ -22,11 +20,6 @@ export interface ShareSettings {
   readonly copiesDeadRecords: boolean;
   /** Undefined if the group does not set it. */
   readonly keyConcurrency?: number | undefined;
-}
-
-/** The group's own setting takes precedence over the request of a member. */
-export function readsCommitted({ isReadCommitted, hasIsolationLevel }: ShareSettings, isRequested: boolean): boolean {
-  return isReadCommitted || (isRequested && !hasIsolationLevel);
 }
 
 /** Parses `share.auto.offset.reset`. Returns undefined for an invalid value. */

@@ -62,15 +62,15 @@ export const groupConfigDefinition = defineConfig({
   ...Object.fromEntries(boundedShareSettings.map((name) => [name, shareGroupSettings[`group.${name}`]])),
   'share.auto.offset.reset': {
     type: 'string',
-    default: 'latest',
+    default: 'earliest',
     refuse: (value) => (parseShareReset(value) ? undefined : 'it must be latest, earliest or by_duration:PnDTnHnMn.nS'),
-    doc: "The offset at which a share group starts in a topic. If it is not set, the SDK's workers start at the earliest offset over gRPC.",
+    doc: "The offset at which a share group starts in a topic. Kafka's default is latest.",
   },
   'share.isolation.level': {
     type: 'string',
-    default: 'read_uncommitted',
+    default: 'read_committed',
     oneOf: ['read_committed', 'read_uncommitted'],
-    doc: 'Whether records of open and aborted transactions are delivered.',
+    doc: "Whether records of open and aborted transactions are delivered. Kafka's default is read_uncommitted.",
   },
   'share.key.concurrency': {
     type: 'int',
@@ -204,9 +204,10 @@ export function shareSettingsReader(
       lockDurationMs: numberOf(image, groupId, 'share.record.lock.duration.ms', broker),
       deliveryCountLimit: numberOf(image, groupId, 'share.delivery.count.limit', broker),
       locksMax: numberOf(image, groupId, 'share.partition.max.record.locks', broker),
-      reset: parseShareReset(overrides.get('share.auto.offset.reset')?.trim() ?? ''),
-      isReadCommitted: values['share.isolation.level'] === 'read_committed',
-      hasIsolationLevel: overrides.has('share.isolation.level'),
+      reset: parseShareReset(overrides.get('share.auto.offset.reset')?.trim() ?? '') ?? { kind: 'earliest' },
+      isReadCommitted: overrides.has('share.isolation.level')
+        ? values['share.isolation.level'] === 'read_committed'
+        : undefined,
       canRenew: values['share.renew.acknowledge.enable'],
       retryBackoffMs: values['share.retry.backoff.ms'],
       retryBackoffMaxMs: values['share.retry.backoff.max.ms'],

@@ -23,7 +23,7 @@ export function apiVersionsApi(deps: KafkaDependencies, served: () => Iterable<K
   return simpleApi(apis.apiVersions, options, (request, version): Response => {
     const errorCode = version < softwareVersion ? errorCodes.NONE : errorOf(deps, request);
     if (errorCode !== errorCodes.NONE) return { errorCode, apiKeys: [] };
-    return { errorCode, apiKeys: apiKeysOf(served()), ...featuresFor(deps, version) };
+    return { errorCode, apiKeys: apiKeysOf(served()), ...featuresFor(deps, version), hasSafeShareDefaults: true };
   });
 }
 

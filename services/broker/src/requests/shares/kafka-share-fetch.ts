@@ -71,8 +71,10 @@ function sessionOf(
   const { request, caller, closeListeners } = call;
   const { groupId, memberId, shareSessionEpoch: epoch } = request;
   const member = { groupId: groupId ?? '', memberId: memberId ?? '', isWorker: false, writesDeadLetters: false };
+  const readUncommitted = 'readUncommitted' in request && request.readUncommitted === true;
   const refusal = sessions.refusalOf(member, caller) ?? problem;
-  const session = refusal ?? (epoch === openingEpoch ? sessions.open(member, caller) : sessions.get(member));
+  const session =
+    refusal ?? (epoch === openingEpoch ? sessions.open({ ...member, readUncommitted }, caller) : sessions.get(member));
   if (session !== undefined && 'error' in session) return session;
   if (session === undefined || session.isWorker) {
     return { error: 'SHARE_SESSION_NOT_FOUND', message: 'The member has no share session. Open one with epoch 0.' };

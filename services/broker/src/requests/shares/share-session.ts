@@ -2,7 +2,6 @@ import { errorCodes } from '@naru/kafka-protocol';
 import { clipped } from '@naru/observability';
 import type { shares } from '@naru/rpc';
 import { type Expiring, type LazySet, releaseAll } from '@naru/runtime';
-import { readsCommitted } from '../../groups/share/share-settings.ts';
 import { Holding } from '../../memory/holding.ts';
 import { itemBytes, sumOf } from '../../memory/sizes.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
@@ -141,7 +140,7 @@ export class ShareSession implements Receiver, Expiring {
     this.isolatesCrashes = (member.revision ?? 0) >= 1;
     this.deadLetterTopic = member.deadLetterTopic && clipped(member.deadLetterTopic).slice(0, topicNameLengthMax);
     this.ordersByKey = member.ordersByKey ?? false;
-    this.#wantsCommitted = member.readCommitted ?? false;
+    this.#wantsCommitted = !member.readUncommitted;
     this.caller = caller;
     this.#memory = new Holding(leader.options.memory, 'share-partitions', caller, member.groupId);
   }
@@ -151,7 +150,7 @@ export class ShareSession implements Receiver, Expiring {
   }
 
   get isReadCommitted(): boolean {
-    return readsCommitted(this.#leader.options.settingsOf(this.groupId), this.#wantsCommitted);
+    return this.#leader.options.settingsOf(this.groupId).isReadCommitted ?? this.#wantsCommitted;
   }
 
   get isEmpty(): boolean {
@@ -502,8 +501,7 @@ export class ShareSession implements Receiver, Expiring {
     }
     this.#memory.handOver(entry.reservedBytes);
     this.#endReservation(entry);
-    const reset = settingsOf(this.groupId).reset ?? { kind: this.isWorker ? 'earliest' : 'latest' };
-    entry.shared = this.#leader.open(this.groupId, found, reset);
+    entry.shared = this.#leader.open(this.groupId, found, settingsOf(this.groupId).reset);
     entry.shared.subscribe(entry);
     entry.checkCall = entry.shared.store.requireCall();
     entry.shared.wake();

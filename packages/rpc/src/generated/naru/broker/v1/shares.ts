@@ -177,7 +177,7 @@ export interface ShareSessionStart {
   revision?:
     | number
     | undefined;
-  /** Unless the group sets share.isolation.level, the session's partitions deliver only committed records to any member. */
+  /** Only for leaders before release 0.10.0, which deliver uncommitted records unless a session or the group forbids it. */
   readCommitted?:
     | boolean
     | undefined;
@@ -189,7 +189,11 @@ export interface ShareSessionStart {
    * The session's partitions apply share.key.concurrency=1 to all members from now on, unless the group has that setting.
    * Another value ends the session with INVALID_CONFIG. Leaders below revision 2 ignore this field.
    */
-  ordersByKey?: boolean | undefined;
+  ordersByKey?:
+    | boolean
+    | undefined;
+  /** Unless the group sets share.isolation.level, a partition delivers uncommitted records while all its sessions ask for them. */
+  readUncommitted?: boolean | undefined;
 }
 
 export interface ShareDemand {
@@ -1574,6 +1578,7 @@ function createBaseShareSessionStart(): ShareSessionStart {
     readCommitted: undefined,
     deadLetterTopic: undefined,
     ordersByKey: undefined,
+    readUncommitted: undefined,
   };
 }
 
@@ -1602,6 +1607,9 @@ export const ShareSessionStart: MessageFns<ShareSessionStart> = {
     }
     if (message.ordersByKey !== undefined) {
       writer.uint32(64).bool(message.ordersByKey);
+    }
+    if (message.readUncommitted !== undefined) {
+      writer.uint32(72).bool(message.readUncommitted);
     }
     return writer;
   },
@@ -1681,6 +1689,14 @@ export const ShareSessionStart: MessageFns<ShareSessionStart> = {
             }
 
             message.ordersByKey = reader.bool();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.readUncommitted = reader.bool();
             continue;
           }
         }
