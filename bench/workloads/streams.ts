@@ -112,8 +112,7 @@ async function measure(workload: StreamsWorkload, sides: readonly Side[], scale:
     const { status, stdout, stderr } = await run(program, [...argv, JSON.stringify({ ...load, name })], { timeoutMs });
     if (status !== 0) throw new Error(`${workload.title}: ${name} failed: ${stderr}`);
     const measured: Measured = JSON.parse(stdout);
-    const [end] = await client.admin().listOffsets([{ topic: name, partition: 0, spec: 'latest' }]);
-    const written = Number(end?.offset ?? 0);
+    const written = await recordsIn(client, name);
     const [least, most] = workload.output(count);
     if (measured.count !== count || written < least || written > most) {
       const did = `processed ${measured.count} of ${count} and wrote ${written} records`;
@@ -122,6 +121,15 @@ async function measure(workload: StreamsWorkload, sides: readonly Side[], scale:
     results.push(measured);
   }
   return results;
+}
+
+/** The end offset would also count the markers of transactions. */
+async function recordsIn(client: Client, topic: string): Promise<number> {
+  await using consumer = client.consumer({ autoOffsetReset: 'earliest', maxPollRecords: 10_000 });
+  consumer.assign([{ topic, partition: 0 }]);
+  let count = 0;
+  while (consumer.lag().some(({ lag }) => lag !== 0n)) count += (await consumer.poll(100)).length;
+  return count;
 }
 
 /** Each side gets an empty cluster, and receives current traffic. */

@@ -89,6 +89,5 @@ function instanceOf(broker: ApacheKafka, name: string, id: string, groupProtocol
     groupProtocol,
     stateDir: join(broker.directory, name, id),
     logger: false,
-    processingGuarantee: 'exactly_once_v2',
   });
 }
