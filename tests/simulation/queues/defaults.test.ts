@@ -1,8 +1,8 @@
 // Workers with default settings. The sdk-on-kafka suite runs the same scenarios on Apache Kafka.
-import { Client } from '@naru/client';
+import { Client, PostponeError } from '@naru/client';
 import { describe, expect, test } from 'vitest';
 import type { Stage } from '../../conformance/on-kafka/stage.ts';
-import { createQueue, startWorker } from '../../conformance/on-kafka/worker.ts';
+import { createQueue, lettersOf, startWorker } from '../../conformance/on-kafka/worker.ts';
 import {
   allowOnly,
   unsafeDefaultScenarios,
@@ -51,6 +51,25 @@ test('a returned generator uses no attempt', () =>
     }
     await startWorker(stage, 'q', {}, (_, { attempt }) => expect(attempt).toBe(1)).settles('a accepted');
   }));
+
+test("over Kafka's protocol, a postponed job gets its letter when restarts have used up its deliveries", () =>
+  play(
+    1,
+    async (stage) => {
+      await createQueue(stage, 'q', ['a']);
+      for (let restarts = 0; restarts < 5; restarts++) {
+        const ran = Promise.withResolvers<void>();
+        const { worker } = startWorker(stage, 'q', { deadLetter: 'q-dead' }, () => {
+          ran.resolve();
+          throw new PostponeError(60_000);
+        });
+        await ran.promise.then(() => stage.pause(10));
+        await worker.close();
+      }
+      expect(await lettersOf(stage, 'q', 1)).toMatchObject([{ value: 'a', 'dead-letter.error': 'PostponeError' }]);
+    },
+    'kafka',
+  ));
 
 describe("brokers with Kafka's defaults", () => {
   test.each(Object.entries(unsafeDefaultScenarios))('%s', (_, scenario) => playUnsafe((stage) => scenario(stage, 'q')));

@@ -61,7 +61,7 @@ export class FailedJobs<K, V> {
 
     if (postponedMs !== undefined) {
       cluster.logger.debug({ ...fields, delayMs: postponedMs }, 'job postponed');
-      void this.#postpone(job, postponedMs, error instanceof PostponeError ? undefined : outages);
+      void this.#postpone(attempt, error, postponedMs, error instanceof PostponeError ? undefined : outages);
     } else if (this.#isExcusing && !isFinal) {
       cluster.logger.warn(fields, 'job failed during the shutdown, returning it');
       job.acknowledge(ackTypes.return);
@@ -100,9 +100,14 @@ export class FailedJobs<K, V> {
     return this.#parts.cluster.connections.protocol === 'kafka';
   }
 
-  async #postpone(job: Job, delayMs: number, excusedBy: OutageDetector | undefined): Promise<void> {
+  async #postpone(attempt: Attempt, error: unknown, delayMs: number, excusedBy?: OutageDetector): Promise<void> {
+    const { job } = attempt;
+    const { deadLetter, deliveryLimit } = this.#parts;
     if (job.holder.isExtended) return job.acknowledge(ackTypes.postpone, delayMs);
     await this.#delay(job, delayMs, excusedBy);
+    // Over Kafka's protocol, the group would discard a job that is returned in its last delivery.
+    const isLast = this.#isKafka && job.delivery.deliveryCount >= deliveryLimit();
+    if (isLast && deadLetter !== undefined && this.#isClosing && !job.isEnded) return this.#reject(attempt, error);
     if (!this.#isKafka || this.#isClosing || job.isEnded) return job.acknowledge(ackTypes.return);
     // Kafka's protocol cannot return a record without using a delivery.
     job.moveTo('waiting');

@@ -12,7 +12,7 @@ const nextPhases: Readonly<Record<JobPhase, readonly JobPhase[]>> = {
   waiting: ['running', 'acknowledged', 'ended'],
   running: ['delayed', 'dead', 'acknowledged', 'ended'],
   /** The worker keeps the lock during a delay that the leader cannot store. */
-  delayed: ['waiting', 'acknowledged', 'ended'],
+  delayed: ['waiting', 'dead', 'acknowledged', 'ended'],
   /** The worker keeps the lock until it has written the dead letter. */
   dead: ['acknowledged', 'ended'],
   /** The final acknowledgement waits for the next request. */
