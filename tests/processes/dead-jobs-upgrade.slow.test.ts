@@ -15,7 +15,7 @@ test.skipIf(!isInHistory(release))(
   async () => {
     const { client, run } = await startMixedNodes(release);
     // This creates the offsets topic while there is only one broker.
-    await client.admin().listShareGroupOffsets('q');
+    await client.admin().listShareGroupOffsets('q').settled();
     await run(leader, 'earlier');
     await client
       .admin()

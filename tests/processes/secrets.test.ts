@@ -129,7 +129,8 @@ test('nothing that a secured cluster writes or returns contains its secrets, and
   ]);
   const denied = await clientOf('bob', passwords.bob)
     .admin()
-    .createTopics([{ name: 'of-bob' }]);
+    .createTopics([{ name: 'of-bob' }])
+    .settled();
   const refused = await clientOf('bob', passwords.wrong)
     .admin()
     .describeCluster()

@@ -94,7 +94,7 @@ export class Scene {
   }
 
   async end(): Promise<void> {
-    await this.client.admin().deleteTopics(this.#topics);
+    await this.client.admin().deleteTopics(this.#topics, { ifExists: true });
     await this.client.close();
   }
 }

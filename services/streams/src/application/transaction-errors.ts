@@ -30,7 +30,7 @@ async function missingBrokers(client: Client): Promise<string | undefined> {
   const [topic] = await admin.describeTopics(['__transaction_state']).settled();
   if (topic === undefined || 'partitions' in topic || topic.error instanceof AuthorizationError) return undefined;
   const { brokers } = await admin.describeCluster();
-  const [described] = await admin.describeConfigs([{ type: 'broker', name: String(brokers[0]?.id) }]);
+  const [described] = await admin.describeConfigs([{ type: 'broker', name: String(brokers[0]?.id) }]).settled();
   const factor = Number(described?.entries.find(({ name }) => name === factorSetting)?.value);
   return factor > brokers.length ? `it has ${brokers.length} of the ${factor} brokers that they need` : undefined;
 }

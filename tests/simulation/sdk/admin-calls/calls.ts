@@ -46,8 +46,16 @@ function plain(value: unknown): unknown {
   return JSON.parse(JSON.stringify(value, replace));
 }
 
+/** Failed items are part of the result. */
+async function settled(result: unknown): Promise<unknown> {
+  return Object(result).settled?.() ?? result;
+}
+
 async function stateOf({ admin }: World, scene: Case['scene']): Promise<State> {
-  const parts = Object.entries(scenes[scene].state(admin)).map(async ([name, part]) => [name, plain(await part)]);
+  const parts = Object.entries(scenes[scene].state(admin)).map(async ([name, part]) => [
+    name,
+    plain(await settled(part)),
+  ]);
   return Object.fromEntries(await Promise.all(parts));
 }
 
@@ -56,7 +64,7 @@ async function makeCall(world: World, call: string, options: object): Promise<un
   const given = typeof args === 'function' ? await args(world) : args;
   await using client = clientOf(world.cluster, 'naru');
   const method = callsOf(client.admin()).get(call)!;
-  const result = await method(...given, { ...always, ...options }).catch((error: unknown) => error);
+  const result = await settled(method(...given, { ...always, ...options })).catch((error: unknown) => error);
   // A request can take effect after its call has ended.
   await world.pause(2_000);
   return plain(result);
