@@ -2,6 +2,7 @@ import type { ClientKind } from '@naru/config';
 import { type Runtime, within } from '@naru/runtime';
 import { createClientRuntime } from '@naru/runtime/node';
 import { Admin } from './admin/admin.ts';
+import { ClientSends } from './client-sends.ts';
 import { type CloseOptions, closeInOrder } from './closing.ts';
 import { parseBootstrapServers } from './cluster/addresses.ts';
 import { type ClientMemory, emptyMemory } from './cluster/client-memory.ts';
@@ -32,11 +33,12 @@ import {
 } from './consumer/deserialization.ts';
 import type { GroupAssignor } from './consumer/groups/assignors/assignor.ts';
 import { CustomMember, type CustomMemberOptions } from './consumer/groups/group-member.ts';
-import type { DeadLetterWriter, RecordHandler } from './consumer/record-runner.ts';
+import type { DeadLetterWriter, RecordHandler } from './consumer/run-options.ts';
 import { ConfigError, IllegalStateError } from './errors.ts';
 import { type ClientLogger, loggerOf } from './logger.ts';
 import type { PartitionFunction } from './producer/partitioner.ts';
 import { Producer } from './producer/producer.ts';
+import { Lifetime } from './rules/lifetime.ts';
 import type { AsyncDeserializer, Serde, Serializer } from './serialization/serde.ts';
 import { serdeNamed } from './serialization/serde-names.ts';
 import { SettingsReview } from './settings-review.ts';
@@ -96,11 +98,11 @@ export class Client {
   readonly #isTool: boolean;
   readonly #protocols: KnownProtocols = new Map();
   readonly #open = new Set<{ close(options?: CloseOptions): Promise<void> }>();
+  readonly #lifetime: Lifetime;
+  readonly #sends: ClientSends;
   /** Writes the records that consumers could not process; created when it is first needed. */
   #deadLetters: Producer | undefined;
   #memory: ClientMemory | undefined;
-  #isClosing = false;
-  #isClosed = false;
 
   constructor(options: ClientOptions) {
     // JavaScript callers may leave the options out.
@@ -109,6 +111,8 @@ export class Client {
     // The SDK uses neither the disk nor the stores of a runtime.
     this.#runtime = (runtime as Runtime | undefined) ?? createClientRuntime();
     this.#logger = loggerOf(logger, this.#runtime.network.kind === 'node');
+    this.#lifetime = new Lifetime(this.#runtime.timers);
+    this.#sends = new ClientSends(this.#runtime.timers);
     this.#review = new SettingsReview(this.#logger);
     this.#isTool = isTool;
     const settings = this.#used(undefined, given);
@@ -133,6 +137,14 @@ export class Client {
    * Creates a producer, which connects at its first send. Throws `ConfigError`, or `IllegalStateError` after `close`.
    */
   producer<K = Uint8Array | string, V = Uint8Array | string>(options: ProducerOptions<K, V> = {}): Producer<K, V> {
+    return this.#producer(options, this.#sends);
+  }
+
+  /** Dead letters are always awaited, so their producers have no `sends`. */
+  #producer<K = Uint8Array | string, V = Uint8Array | string>(
+    options: ProducerOptions<K, V>,
+    sends?: ClientSends,
+  ): Producer<K, V> {
     mustBe(isObject(options), "producer takes settings: { acks: 'all' }");
     const { key, value, partitioner: chosen, ...given } = options;
     // In librdkafka's files, `partitioner` is the name of an algorithm.
@@ -144,8 +156,10 @@ export class Client {
     const keySerializer = having('serialize', key) ?? serdeOf<K>('key.serializer', config['key.serializer']);
     const valueSerializer = having('serialize', value) ?? serdeOf<V>('value.serializer', config['value.serializer']);
     const parts = { keySerializer, valueSerializer, partitioner, ...givenBatchSettings(this.#settings, settings) };
-    const producer = new Producer<K, V>(cluster, config, parts);
-    return this.#opened(producer, cluster);
+    const producer = this.#opened(new Producer<K, V>(cluster, config, { ...parts, sends }), cluster);
+    sends?.producers.add(producer);
+    cluster.closing.addEventListener('abort', () => sends?.producers.delete(producer));
+    return producer;
   }
 
   /** Creates a consumer that may return keys and values as bytes, because `onDeserializationError` can choose `raw`. */
@@ -173,8 +187,10 @@ export class Client {
       letters ??= this.#letterProducer(settings, cluster);
       return deadLetterWriter(letters, topic, (record) => deserializers.bytesOf(record));
     };
-    const deserializers = this.#deserializers({ key, value }, config, onDeserializationError ?? 'fail');
-    const consumer = new Consumer<K, V>(cluster, config, { deserializers, assignors, deadLetterTo, reading });
+    const lifetime = this.#lifetime.child();
+    const deserializers = this.#deserializers({ key, value }, config, onDeserializationError ?? 'fail', lifetime);
+    const parts = { lifetime, sends: this.#sends, deserializers, assignors, deadLetterTo, reading };
+    const consumer = new Consumer<K, V>(cluster, config, parts);
     return this.#opened(consumer, cluster);
   }
 
@@ -186,7 +202,7 @@ export class Client {
     const form =
       "worker takes options and a handler: worker({ groupId: 'mail', topics: ['emails'] }, async (job) => { … })";
     mustBe(isObject(options) && typeof handler === 'function', form);
-    if (this.#isClosing) throw new IllegalStateError('the client is closed');
+    if (this.#lifetime.phase !== 'open') throw new IllegalStateError('the client is closed');
     checkWorkerOptions(options);
     const { topics, concurrency, retry, deadLetter, jobTimeoutMs, key, value, onSettled, signal, ...rest } = options;
     const { pauseOnOutage, rateLimit, skipSuperseded, orderBy, checkGroupSettings, ...given } = rest;
@@ -198,7 +214,7 @@ export class Client {
     const producers: Producer[] = [];
     const writerTo = (topic: string, own: ProducerConfigInput): DeadLetterWriter<unknown, unknown> => {
       // The worker may have its own brokers and credentials. It repeats failed writes, and reports their reason.
-      const producer = this.producer(merged(settings, { ...deadLetterSettings, maxBlockMs: 2_000, ...own }));
+      const producer = this.#producer(merged(settings, { ...deadLetterSettings, maxBlockMs: 2_000, ...own }));
       producers.push(producer);
       return deadLetterWriter(producer, topic);
     };
@@ -244,12 +260,12 @@ export class Client {
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkOptions('close', options);
-    this.#isClosing = true;
     const workers = [...this.#open].filter((part) => part instanceof Worker);
     const consumers = [...this.#open].filter((part) => part instanceof Consumer);
     const producers = [...this.#open].filter((part) => part instanceof Producer);
     const steps: ((left: CloseOptions) => Promise<unknown>[])[] = [];
-    for (const consumer of consumers) consumer.awaitClose(() => workers.some((worker) => worker.isInHandler));
+    this.#lifetime.spare(() => workers.some((worker) => worker.isInHandler));
+    this.#lifetime.close();
     if (workers.length > 0) steps.push((left) => workers.map((worker) => worker.close(left)));
     if (consumers.length > 0) {
       steps.push((left) => {
@@ -261,7 +277,7 @@ export class Client {
     // The handlers may use up most of the time, so buffered records leave now. Each send reports its own error.
     if (steps.length > 0) for (const producer of producers) producer.flush().catch(() => {});
     steps.push((left) => {
-      this.#isClosed = true;
+      this.#lifetime.end();
       const closed = [...this.#open].map((part) => part.close(left));
       // An admin has no time limit of its own, and its connection to a silent broker lingers.
       const limitMs = Math.max(left.timeoutMs ?? 0, disconnectMs);
@@ -281,10 +297,10 @@ export class Client {
   /** The letters of a consumer go to the client's brokers, or else to its own. */
   #letterProducer(settings: ConsumerConfigInput, consumer: Cluster): Producer {
     if (parseCommonConfig(this.#settings)['bootstrap.servers']?.length) {
-      this.#deadLetters ??= this.producer(deadLetterSettings);
+      this.#deadLetters ??= this.#producer(deadLetterSettings);
       return this.#deadLetters;
     }
-    const own = this.producer(merged(settings, deadLetterSettings));
+    const own = this.#producer(merged(settings, deadLetterSettings));
     // A letter that is still unsent belongs to a record that is not committed.
     consumer.closing.addEventListener('abort', () => void own.close({ timeoutMs: 0 }).catch(() => {}));
     return own;
@@ -294,16 +310,14 @@ export class Client {
     { key, value }: Pick<ConsumerOptions<K, V>, 'key' | 'value'>,
     config: ConsumerConfig,
     onDeserializationError: DeserializationPolicy | DeserializationErrorHandler,
+    lifetime?: Lifetime,
   ): GuardedDeserializers<K, V> {
     const parts = {
       key: having('deserialize', key) ?? serdeOf<K>('key.deserializer', config['key.deserializer']),
       value: having('deserialize', value) ?? serdeOf<V>('value.deserializer', config['value.deserializer']),
     };
-    return new GuardedDeserializers(parts, onDeserializationError, {
-      logger: this.#logger,
-      clientId: config['client.id'],
-      groupId: config['group.id'],
-    });
+    const about = { logger: this.#logger, clientId: config['client.id'], groupId: config['group.id'] };
+    return new GuardedDeserializers(parts, onDeserializationError, about, lifetime);
   }
 
   #used<T extends object>(kind: ClientKind | undefined, settings: T): T {
@@ -316,7 +330,7 @@ export class Client {
   }
 
   #opened<Part extends { close(options?: CloseOptions): Promise<void> }>(part: Part, cluster: Cluster): Part {
-    if (this.#isClosed) throw new IllegalStateError('the client is closed');
+    if (this.#lifetime.phase === 'closed') throw new IllegalStateError('the client is closed');
     this.#open.add(part);
     cluster.onClosed = () => this.#open.delete(part);
     return part;

@@ -18,7 +18,6 @@ describe('configuration', () => {
       'retry.backoff.max.ms': 1_000,
     });
     expect(parseConsumerConfig({}, {})).toMatchObject({
-      'auto.offset.reset': 'latest',
       'fetch.max.bytes': 52_428_800,
       'max.partition.fetch.bytes': 1_048_576,
       'max.poll.records': 500,

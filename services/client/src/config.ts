@@ -237,8 +237,8 @@ const consumerSettings = {
   'max.poll.records': { type: 'int', default: 500, min: 1, doc: 'Maximum number of records that one poll returns' },
   'auto.offset.reset': {
     type: 'string',
-    default: 'latest',
-    doc: 'Where to start without a valid offset: latest, earliest, none (an error) or by_duration:PT1H',
+    default: 'earliest',
+    doc: 'Where to start without a valid offset: earliest, latest, none (an error) or by_duration:PT1H. Unless it is set, a consumer without a group.id first starts at the end',
   },
   'key.deserializer': { type: 'string', default: '', doc: serdeDoc },
   'value.deserializer': { type: 'string', default: '', doc: serdeDoc },
@@ -320,7 +320,11 @@ interface TokenProvider {
 
 export type CommonConfig = ConfigValues<typeof commonSettings> & TokenProvider;
 export type ProducerConfig = ConfigValues<typeof producerSettings> & TokenProvider;
-export type ConsumerConfig = ConfigValues<typeof consumerSettings> & TokenProvider;
+export type ConsumerConfig = ConfigValues<typeof consumerSettings> &
+  TokenProvider & {
+    /** Whether a partition first starts at its end, and applies `auto.offset.reset` only after a deletion. */
+    readonly startsAtEnd?: boolean;
+  };
 
 type CamelCase<Key extends string> = Key extends `${infer Head}.${infer Tail}`
   ? `${Head}${Capitalize<CamelCase<Tail>>}`
@@ -461,7 +465,8 @@ const classicOnly = ['partition.assignment.strategy', 'session.timeout.ms', 'hea
 /** Checks a consumer's settings as `parseProducerConfig` does. */
 export function parseConsumerConfig(client: CommonConfigInput, input: ConsumerConfigInput): ConsumerConfig {
   const { transactionalId } = input as Input;
-  return parsed('consumer', consumer, merged(client, input), (config) => [
+  const settings = merged(client, input);
+  const values = parsed('consumer', consumer, settings, (config) => [
     // A shared file has the name with dots. This spelling suggests a program that expects the consumer to use it.
     transactionalId
       ? cannotBeUsed('transactional.id', 'it is for producers: client.producer({ transactionalId })').message
@@ -479,6 +484,7 @@ export function parseConsumerConfig(client: CommonConfigInput, input: ConsumerCo
       ? "'group.instance.id' needs a 'group.id'"
       : undefined,
   ]);
+  return { ...values, startsAtEnd: values['group.id'] === '' && !consumer.isGiven('auto.offset.reset', settings) };
 }
 
 /** In a share group, these are settings of the group, with the prefix `share.`. */

@@ -418,7 +418,7 @@ export class InvalidRegularExpressionError extends ApiError {
 
 // ---- jobs
 
-/** A worker's handler throws this error to fail its job without further attempts. */
+/** The handler of a worker or of `run` throws this error to fail its record without further attempts. */
 export class UnrecoverableError extends KafkaError {}
 /** A job has lost its lock, so its result no longer counts and another worker may run it. */
 export class LockLostError extends KafkaError {

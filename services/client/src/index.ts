@@ -77,7 +77,7 @@ export type {
   RunOptions,
   TransactionalContext,
   TransactionalHandler,
-} from './consumer/record-runner.ts';
+} from './consumer/run-options.ts';
 export {
   type ConsumedHeader,
   type ConsumerBatch,
@@ -103,6 +103,7 @@ export { errorFromCode } from './errors-from-wire.ts';
 export { readClientProperties } from './files/client-properties.ts';
 export { type ClientLogger, silentLogger, standardErrorLogger } from './logger.ts';
 export type { OauthBearerProvider } from './oauth-option.ts';
+export { PostponeError } from './postpone-error.ts';
 export { murmur2, partitionForKey } from './producer/murmur2.ts';
 export { type PartitionFunction, type PartitionRequest, roundRobin } from './producer/partitioner.ts';
 export { Producer } from './producer/producer.ts';
@@ -131,6 +132,5 @@ export * as serdes from './serialization/serdes.ts';
 export type { StandardSchema } from './serialization/standard-schema.ts';
 export type { SslFiles, SslOption } from './ssl-option.ts';
 export type { TopicPartition } from './topic-partition.ts';
-export { PostponeError } from './worker/postpone-error.ts';
 export { Worker, type WorkerHealth } from './worker/worker.ts';
 export type { JobOutcome, OutageOptions, RateLimitOptions, WorkerOptions } from './worker/worker-options.ts';

@@ -181,15 +181,16 @@ describe('reading', () => {
     await expect(called).rejects.toThrow(TypeError);
   });
 
-  test('a second subscription before the first poll causes a warning, because KafkaJS would add to the first', () => {
-    const told: string[] = [];
-    const logger = { ...silentLogger, warn: (_: object, text: string) => void told.push(text) };
-    const consumer = cluster.client({ logger }).consumer({ groupId: 'g' });
+  test('a second subscription before the first poll must not drop a topic, because KafkaJS would add to the first', () => {
+    const consumer = client.consumer({ groupId: 'g' });
     consumer.subscribe(['a']);
-    consumer.subscribe(['b']);
-    expect(told).toEqual([expect.stringContaining("subscribe(['a', 'b'])")]);
-    consumer.subscribe(['b', 'c']);
-    expect(told).toHaveLength(1);
+    expect(() => consumer.subscribe(['b'])).toThrow("subscribe(['a', 'b'])");
+    expect(() => consumer.subscribe(/^b/)).toThrow('a would not be read');
+    expect(consumer.subscription()).toEqual(['a']);
+    consumer.subscribe(['a', 'c']);
+    consumer.subscribe(/^[ac]/);
+    consumer.subscribe(/^[ac]/, {});
+    expect(() => consumer.subscribe(['b'])).toThrow('/^[ac]/ would not be read');
   });
 
   test('an empty list for seekToBeginning and seekToEnd means all partitions, as in Java', async () => {

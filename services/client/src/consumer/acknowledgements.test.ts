@@ -5,7 +5,7 @@ import { concatMap, from, lastValueFrom, mergeMap, retry } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import type { ConsumerOptions } from '../client.ts';
 import type { ConsumerRecord } from '../consumer-record.ts';
-import { CommitFailedError, ConfigError, IllegalStateError } from '../errors.ts';
+import { CommitFailedError, ConfigError } from '../errors.ts';
 import { fill } from '../testing/scripted-members.ts';
 import { ScriptedReading } from '../testing/scripted-reading.ts';
 import type { Consumer } from './consumer.ts';
@@ -264,7 +264,7 @@ test('misuse is refused, and acknowledges nothing', () =>
     for (const wrong of [{ ...record }, [record, undefined], 0n])
       expect(() => consumer.acknowledge(wrong as never)).toThrow(/no copies/);
     expect(() => explicit(scene).acknowledge(record)).toThrow(TypeError);
-    expect(() => scene.consumer().acknowledge(record)).toThrow(IllegalStateError);
+    expect(() => scene.consumer().acknowledge(record)).toThrow(TypeError);
     expect(consumer.health().unacknowledgedRecords).toBe(20);
     const exactlyOnce = scene.client.producer({ transactionalId: 'x' });
     await expect(consumer.run({ exactlyOnce }, () => {})).rejects.toThrow(/acknowledgementMode/);
@@ -277,29 +277,36 @@ test('misuse is refused, and acknowledges nothing', () =>
     expect(() => scene.consumer({ maxUnacknowledgedRecords: 5 })).toThrow(/acknowledgementMode/);
   }));
 
-describe.each(['a stream of records', 'a stream of batches'])('without acknowledgements, %s that fails', (name) => {
-  const fail = (scene: ScriptedReading, consumer: Consumer) =>
-    expect(
-      loops[name]?.(consumer, ({ offset }) =>
-        scene.sleep(10).then(() => offset === 7n && expect.unreachable('failed')),
-      ),
-    ).rejects.toThrow('failed');
+test('acknowledgements are committed while the body of a loop waits', () =>
+  play(async (scene) => {
+    const consumer = explicit(scene, { autoCommitIntervalMs: 300 });
+    for await (const { records } of consumer.batches()) {
+      consumer.acknowledge(records.slice(0, 10));
+      await scene.sleep(1_000);
+      break;
+    }
+    expect(scene.committed).toBe(10);
+  }));
 
-  test('commits nothing more', () =>
+describe.each(['run', 'records', 'poll'])('%s with a buffer that the listener stores', (way) => {
+  test.each(['a rebalance', 'close', 'unsubscribe'])('commits it at %s, without a wait', (event) =>
     play(async (scene) => {
-      const consumer = scene.consumer();
-      await consumer.poll(5_000);
-      await consumer.commitSync([{ ...place, offset: 2 }]);
-      consumer.seek(place, 2);
-      await fail(scene, consumer);
+      const consumer = explicit(scene, { heartbeatIntervalMs: 100, autoCommitIntervalMs: 60_000 });
+      const [buffer, stored] = [[] as ConsumerRecord[], [] as ConsumerRecord[]];
+      const onPartitionsRevoked = async () => {
+        await scene.sleep(100);
+        stored.push(...buffer);
+        expect(consumer.acknowledge(buffer.splice(0))).toBe(true);
+      };
+      consumer.subscribe(['t'], { onPartitionsRevoked });
+      void ways[way]?.(consumer, (record) => void buffer.push(record)).catch(() => {});
+      await scene.sleep(4_000);
+      if (event === 'a rebalance') scene.groups.rebalance();
+      else void consumer[event as 'close']();
+      if (event === 'unsubscribe') consumer.subscribe(['t']);
+      await scene.sleep(2_000);
+      expect([stored.length, buffer.length, scene.committed, scene.warnings]).toEqual([20, 0, 20, []]);
       await consumer.close();
-      expect(scene.committed).toBe(2);
-    }));
-
-  test('is continued at the last commit', () =>
-    play(async (scene) => {
-      const consumer = scene.consumer();
-      await fail(scene, consumer);
-      expect((await consumer.poll(5_000))[0]?.offset).toBe(0n);
-    }));
+    }),
+  );
 });

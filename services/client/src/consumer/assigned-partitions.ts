@@ -2,8 +2,8 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { CommittedOffset, OffsetToCommit } from '../committed-offset.ts';
 import { IllegalStateError } from '../errors.ts';
 import { partitionKey, type TopicPartition } from '../topic-partition.ts';
-import { type Acknowledgements, UnacknowledgedRecords } from './acknowledgements.ts';
 import { PartitionActivity } from './partition-activity.ts';
+import type { Finishing } from './partition-progress.ts';
 import { PartitionState } from './partition-state.ts';
 import { followTopic } from './recreated-topics.ts';
 
@@ -19,7 +19,7 @@ export interface AssignedPartitionsParts<K, V> {
   readonly loadCommitted: () => void;
   /** Called when the assignment or a position has changed, so that a fetch may be needed. */
   readonly onChange: () => void;
-  readonly acknowledgements: Acknowledgements | undefined;
+  readonly finishing: Finishing;
 }
 
 /** The partitions assigned to a consumer, with their positions. */
@@ -32,7 +32,6 @@ export class AssignedPartitions<K, V> {
   readonly #byTopic = new Map<string, PartitionState<K, V>[]>();
   /** Paused partitions that a rebalance has revoked. They remain paused if the next assignment contains them. */
   #pausedBefore: ReadonlySet<string> = new Set();
-  #hasWarnedOfPassed = false;
 
   constructor(cluster: Cluster, parts: AssignedPartitionsParts<K, V>) {
     this.#cluster = cluster;
@@ -109,54 +108,22 @@ export class AssignedPartitions<K, V> {
     this.#pausedBefore = new Set();
   }
 
-  /** Called at each poll. A position that has moved is committed only if the application polls again. */
-  markProcessed(): void {
-    // Acknowledgements do not depend on polls, and are evaluated for each commit.
-    if (this.#parts.acknowledgements !== undefined) return;
-    for (const state of this.activity.moved) if (state.progress.open.size === 0) this.#mark(state);
-  }
-
-  /** Also covers partitions with open records, which costs a search of those records. */
-  markAllProcessed(): void {
-    for (const state of this.#states.values()) this.#mark(state);
-  }
-
-  #mark(state: PartitionState<K, V>): void {
-    if (!state.hasPosition) return;
-    state.progress.advance({ offset: BigInt(state.position), leaderEpoch: state.positionEpoch });
-    if (state.progress.open.size === 0) this.activity.moved.delete(state);
-  }
-
-  /**
-   * Same as `markProcessed`, for the positions that can move while a poll is waiting: past transaction markers or
-   * aborted records, or to the result of the application's `seekToEnd`.
-   */
-  markSkipped(): void {
-    if (this.#parts.acknowledgements !== undefined) return;
-    for (const state of this.activity.moved) {
-      if (state.progress.open.size === 0 && (state.hasSkipped || state.isTouched)) this.#mark(state);
-    }
-  }
-
-  /**
-   * Returns the offsets up to which the application has processed these partitions, unless they are already committed.
-   */
+  /** Returns the offsets for an automatic commit of these partitions, unless they are already committed. */
   processed(partitions: readonly TopicPartition[]): OffsetToCommit[] {
-    const offsets: OffsetToCommit[] = [];
-    for (const { topic, partition } of partitions) {
+    const { pinned } = this.activity;
+    return partitions.flatMap(({ topic, partition }) => {
       const state = this.find(topic, partition);
-      const processed = state?.hasPosition ? state.progress.processed : undefined;
-      if (processed === undefined || Number(processed.offset) === state?.committed) continue;
-      offsets.push({ topic, partition, offset: Number(processed.offset), leaderEpoch: processed.leaderEpoch });
-    }
-    return offsets;
+      const mark = state && pinned.has(state) ? pinned.get(state) : state?.progress.toCommit;
+      if (mark === undefined || !state?.hasPosition || Number(mark.offset) === state.committed) return [];
+      return { topic, partition, offset: Number(mark.offset), leaderEpoch: mark.leaderEpoch };
+    });
   }
 
   /** Returns, for every partition, the offset after the last delivered or acknowledged record. */
   positions(): OffsetToCommit[] {
     const known = [...this.#states.values()].filter((state) => state.hasPosition);
     // Callbacks of `commitAsync` receive these offsets, as numbers unless records are waiting.
-    return known.map(({ topic, partition, position, committable: next }) => {
+    return known.map(({ topic, partition, position, progress: { committable: next } }) => {
       return { topic, partition, ...next, offset: Number(next.offset) === position ? position : next.offset };
     });
   }
@@ -184,29 +151,13 @@ export class AssignedPartitions<K, V> {
       if (state === undefined || state.isOfFormerTopic(Number(offset))) continue;
       state.committed = Number(offset);
       state.committedMetadata = metadata;
-      const { progress } = state;
       const mark = { offset: BigInt(state.committed), leaderEpoch: leaderEpoch ?? -1 };
+      const { pinned } = this.activity;
       // A commit beyond the position may have been made before a seek, and says nothing about the records since.
-      if (state.committed <= state.position) {
-        for (const open of progress.open) open.onCommitted(mark);
-        progress.unacknowledged?.removeBetween(0, state.committed);
-      }
-      if (progress.passed !== undefined && progress.passed < mark.offset) this.#warnOfPassed(state);
-      // Committing an offset declares the records before it processed, so an automatic commit must not commit an
-      // earlier offset.
-      if (mark.offset <= (progress.processed?.offset ?? -1)) continue;
-      this.activity.moved.add(state);
-      progress.processed = mark;
+      if (state.committed <= state.position) state.progress.finish(mark.offset);
+      const next = pinned.has(state) ? pinned.get(state) : state.progress.toCommit;
+      if (mark.offset > (next?.offset ?? -1)) pinned.set(state, mark);
     }
-  }
-
-  #warnOfPassed({ topic, partition, progress }: PartitionState<K, V>): void {
-    if (this.#hasWarnedOfPassed) return;
-    this.#hasWarnedOfPassed = true;
-    const message =
-      'a commit has passed a record at which a loop was left by break or an error; to receive such records again, ' +
-      'pass { repeatUnfinished: true } to the consumer, records() or batches()';
-    this.#cluster.logger.warn({ topic, partition, offset: String(progress.passed) }, message);
   }
 
   /**
@@ -245,17 +196,13 @@ export class AssignedPartitions<K, V> {
         state.source = 'group';
         state.committed = found;
         state.committedMetadata = metadata;
-        state.progress.advance({ offset, leaderEpoch: leaderEpoch ?? -1 });
       }
     }
     this.#parts.onChange();
   }
 
   #added(topic: string, partition: number, awaitCommitted: boolean): PartitionState<K, V> {
-    const state = new PartitionState<K, V>(topic, partition, this.activity);
-    const { acknowledgements } = this.#parts;
-    state.progress.unacknowledged =
-      acknowledgements && new UnacknowledgedRecords(acknowledgements, { topic, partition });
+    const state = new PartitionState<K, V>(topic, partition, this.activity, this.#parts.finishing);
     this.activity.unfetched.add(state);
     if (awaitCommitted) state.isAwaitingCommitted = true;
     else this.#parts.begin(state);

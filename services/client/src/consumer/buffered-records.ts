@@ -3,8 +3,7 @@ import type { Runtime } from '@naru/runtime';
 import type { ConsumerRecord } from '../consumer-record.ts';
 import { EventLoopShare, sliceMs } from '../rules/event-loop-share.ts';
 import type { DeliveryGate } from './delivery-gate.ts';
-import { OpenRecords } from './open-records.ts';
-import type { PartitionState } from './partition-state.ts';
+import type { OpenDelivery, PartitionState } from './partition-state.ts';
 
 export interface BufferedRecordsParts<K, V> {
   readonly runtime: Runtime;
@@ -18,6 +17,8 @@ export interface BufferedRecordsParts<K, V> {
 export interface TakeLimits {
   readonly max: number;
   readonly partitionsMax?: number;
+  /** The limit for one partition. */
+  readonly maxOf?: ((state: { readonly progress: { readonly open: ReadonlySet<unknown> } }) => number) | undefined;
   readonly budget?: DecodeBudget | undefined;
   /** Stops early if the deserializers are slow. For readers that hide the size of a poll from the application. */
   readonly isSliced?: boolean;
@@ -39,10 +40,10 @@ export class BufferedRecords<K, V> {
   }
 
   /** Opens up to `max` records of up to `partitionsMax` partitions. Without a record, throws a partition's error. */
-  take({ max, partitionsMax = Number.POSITIVE_INFINITY, budget, isSliced }: TakeLimits): OpenRecords<K, V>[] {
+  take({ max, partitionsMax = Number.POSITIVE_INFINITY, maxOf, budget, isSliced }: TakeLimits): OpenDelivery<K, V>[] {
     const { gate, readable, runtime } = this.#parts;
     const untilMs = isSliced ? runtime.clock.monotonicMs() + sliceMs : undefined;
-    const taken: OpenRecords<K, V>[] = [];
+    const taken: OpenDelivery<K, V>[] = [];
     const served: PartitionState<K, V>[] = [];
     let failed: PartitionState<K, V> | undefined;
     let room = max;
@@ -50,13 +51,15 @@ export class BufferedRecords<K, V> {
     for (const state of readable) {
       if (room <= 0 || taken.length >= partitionsMax || this.isInterrupted) break;
       if (!gate.isOwned(state)) continue;
-      const records = gate.isOpen(state) ? this.#read(state, room, budget, untilMs) : [];
+      const count = gate.isOpen(state) ? Math.min(room, maxOf?.(state) ?? room) : 0;
+      const records = count > 0 ? this.#read(state, count, budget, untilMs) : [];
       if (records.length > 0) {
         room -= records.length;
         state.onTaken(Number(records.at(-1)?.offset) + 1);
-        taken.push(new OpenRecords(state, records));
+        taken.push(state.progress.deliver(records));
       }
-      if (state.failure !== undefined && state.decoded.length === 0) failed ??= state;
+      // The records that precede an error are handled first.
+      if (state.failure !== undefined && state.decoded.length + state.progress.open.size === 0) failed ??= state;
       if (state.failure === undefined && state.buffered.length + state.decoded.length === 0) readable.delete(state);
       else if (records.length > 0 || this.isInterrupted) served.push(state);
     }

@@ -1,10 +1,10 @@
+import { misspelled } from '@naru/config';
 import type { ConsumerConfig } from '../config.ts';
 import { ConfigError, IllegalStateError, InvalidTopicError } from '../errors.ts';
-import type { ClientLogger } from '../logger.ts';
 import { isCount, isObject } from '../usage.ts';
 import type { AcknowledgementLimits } from './acknowledgements.ts';
 import type { ReadingOptions } from './consumer-options.ts';
-import type { RunOptions } from './record-runner.ts';
+import type { RunOptions } from './run-options.ts';
 
 /**
  * Throws for an invalid subscription. A single string would be treated as a list of letters, and the consumer would
@@ -24,11 +24,8 @@ export function checkTopics(topics: readonly string[] | RegExp): void {
   throw new InvalidTopicError(`'${invalid}' is not a valid topic name: a name has ${rule}`, { topic: invalid });
 }
 
-/** Returns undefined without explicit acknowledgements. Throws `ConfigError` for an invalid option. */
-export function acknowledgementLimits(
-  options: ReadingOptions,
-  config: ConsumerConfig,
-): AcknowledgementLimits | undefined {
+/** Throws `ConfigError` for an invalid option. */
+export function acknowledgementLimits(options: ReadingOptions, config: ConsumerConfig): AcknowledgementLimits {
   const { acknowledgementMode, maxUnacknowledgedRecords = 10_000, acknowledgementWarningMs = 30_000 } = options;
   const isExplicit = acknowledgementMode === 'explicit';
   const check = (name: keyof ReadingOptions, isValid: boolean, rule: string): void => {
@@ -44,9 +41,7 @@ export function acknowledgementLimits(
       "a positive integer with acknowledgementMode: 'explicit'",
     );
   const stallMs = config['max.poll.interval.ms'];
-  return isExplicit
-    ? { recordsMax: maxUnacknowledgedRecords, warningMs: acknowledgementWarningMs, stallMs }
-    : undefined;
+  return { recordsMax: maxUnacknowledgedRecords, warningMs: acknowledgementWarningMs, stallMs };
 }
 
 export function checkPollTimeout(timeoutMs: number): void {
@@ -54,33 +49,38 @@ export function checkPollTimeout(timeoutMs: number): void {
   throw new IllegalStateError(`poll waits for a number of milliseconds, not ${timeoutMs}: poll(1_000)`);
 }
 
-export function checkedMaxRecords(maxRecords: number, logger: ClientLogger): number {
-  const rule = `'maxRecords' must be a positive integer, not ${maxRecords}`;
-  if (maxRecords <= 0) throw new ConfigError(rule);
+export function checkedMaxRecords(maxRecords: number): number {
   if (maxRecords > 0) return Math.ceil(Number(maxRecords));
-  logger.warn({}, `${rule}; the batches have no limit`);
-  return Number.POSITIVE_INFINITY;
+  throw new ConfigError(`'maxRecords' must be a positive integer, not ${maxRecords}`);
 }
 
-/** Returns a valid copy. Throws `ConfigError` for a value with which a run would hang, and warns of harmless ones. */
-export function checkedRunOptions<Options extends RunOptions<never, never>>(
-  given: Options,
-  logger: ClientLogger,
-): Options {
+const runOptions = ['concurrency', 'orderBy', 'retry', 'deadLetter', 'signal', 'exactlyOnce'];
+/** Options of workers, of consumers and of KafkaJS, on which a program that passes them to `run` would rely in vain. */
+const foreignOptions = new RegExp(
+  '^(pauseOnOutage|rateLimit|jobTimeoutMs|skipSuperseded|onSettled|acknowledgementMode|enableAutoCommit|autoCommit.*|' +
+    'each(Message|Batch).*|partitionsConsumedConcurrently|(max)?(retries|attempts)|backoff(Ms)?|deadLetterTopic)$',
+  'i',
+);
+
+/** Returns a valid copy. Throws `ConfigError` for an invalid value, and for a field that resembles an option. */
+export function checkedRunOptions<Options extends RunOptions<never, never>>(given: Options): Options {
   const { concurrency, orderBy, retry, deadLetter, signal, exactlyOnce, ...unknown } = Object(given);
   const { attempts, backoffMs, ...unknownOfRetry } = isObject(retry) ? Object(retry) : Object();
   const valid = <T>(name: string, value: T, isValid: boolean, rule: string): T | undefined => {
     if (value === undefined || value === null) return undefined;
-    if (!isValid) logger.warn({}, `run ignores '${name}', which ${rule}`);
-    return isValid ? value : undefined;
+    if (!isValid) throw new ConfigError(`run cannot use '${name}', which ${rule}`);
+    return value;
   };
-  const count = (name: string, value: number): number => {
-    if (Number.isNaN(Number(value ?? 1))) throw new ConfigError(`'${name}' must be a positive integer, not ${value}`);
-    return Math.ceil(Number(valid(name, value, value >= 1, 'must be at least 1') ?? 1));
-  };
-  for (const [name, value] of Object.entries({ ...unknown, ...unknownOfRetry }))
-    valid(name, value, false, 'is unknown');
-  valid('retry', retry, isObject(retry), 'must have the form { attempts: 3, backoffMs: 1_000 }');
+  const count = (name: string, value: number): number =>
+    Math.ceil(Number(valid(name, value, value >= 1, `must be at least 1, not ${value}`) ?? 1));
+  const retryForm = 'retry: { attempts: 3, backoffMs: 1_000 }';
+  for (const [name, value] of Object.entries(unknown)) {
+    const isHarmless = !foreignOptions.test(name) && misspelled(name, runOptions) === undefined;
+    valid(name, value, isHarmless, `is unknown; the options are ${runOptions.join(', ')}, with ${retryForm}`);
+  }
+  for (const [name, value] of Object.entries(unknownOfRetry))
+    valid(`retry.${name}`, value, false, `is unknown: ${retryForm}`);
+  valid('retry', retry, isObject(retry), `must have the form ${retryForm}`);
   const isDeadLetter = typeof deadLetter === 'function' || (typeof deadLetter === 'string' && deadLetter !== '');
   const checked: RunOptions<never, never> = {
     concurrency: count('concurrency', concurrency),
@@ -90,6 +90,7 @@ export function checkedRunOptions<Options extends RunOptions<never, never>>(
       backoffMs: valid('retry.backoffMs', backoffMs, backoffMs >= 0, 'must be at least 0'),
     },
     deadLetter: valid('deadLetter', deadLetter, isDeadLetter, 'must be a topic or a function'),
+    signal: valid('signal', signal, typeof signal?.addEventListener === 'function', 'must be an AbortSignal'),
   };
-  return { ...given, ...checked, signal: signal ?? undefined, exactlyOnce };
+  return { ...given, ...checked, exactlyOnce };
 }

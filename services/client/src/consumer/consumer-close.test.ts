@@ -63,7 +63,7 @@ test.each([
     );
     expect(error).toBeInstanceOf(IllegalStateError);
     expect(error.message).toBe('the consumer is closed');
-    expect(committed(), 'the records of the last poll do not count as processed').toBeUndefined();
+    expect(committed(), 'the records of the last poll do not count as processed').toBe(0);
   },
 );
 

@@ -23,8 +23,8 @@ export function groupHostOf<K, V>(
       announceAssignment(name, partitions.list(), why);
     },
     processed: (asked) => {
-      delivery.markProcessed();
-      return delivery.polling.hasPolled ? partitions.processed(asked) : [];
+      if (delivery.isReading) partitions.activity.pinned.clear();
+      return partitions.processed(asked);
     },
     skipped: (includeNew) => (delivery.runs.isTransactional ? [] : partitions.skipped(includeNew)),
     onCommitted: (offsets) => partitions.onCommitted(offsets),

@@ -1,13 +1,15 @@
+import type { ClientSends } from '../client-sends.ts';
 import type { OffsetToCommit } from '../committed-offset.ts';
 import type { KafkaError } from '../errors.ts';
+import type { Lifetime } from '../rules/lifetime.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import type { GuardedDeserializers } from './deserialization.ts';
 import type { GroupAssignor } from './groups/assignors/assignor.ts';
-import type { DeadLetterWriter } from './record-runner.ts';
+import type { DeadLetterWriter } from './run-options.ts';
 
 /** Options of `poll` and other calls that wait. */
 export interface PollOptions {
-  /** Aborting ends the wait with the signal's reason. No record is lost. */
+  /** Aborting ends the wait, or the loop, by throwing the signal's reason. No record is lost. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -15,7 +17,7 @@ export interface PollOptions {
 export interface LoopOptions extends PollOptions {
   /**
    * If a loop is left by `break` or an error, the next read returns its last record or batch again, unless it was
-   * committed. `false` continues with the next record. Default: the option of the consumer.
+   * acknowledged or committed. `false` continues with the next record. Default: the option of the consumer.
    */
   readonly repeatUnfinished?: boolean | undefined;
 }
@@ -36,7 +38,7 @@ export interface ReadingOptions {
   readonly acknowledgementWarningMs?: number | undefined;
   /**
    * The default for all loops. With explicit acknowledgements, the next read continues at the first unacknowledged
-   * record of each partition. Default: true with explicit acknowledgements, and otherwise false.
+   * record of each partition. Default: true.
    */
   readonly repeatUnfinished?: boolean | undefined;
 }
@@ -77,6 +79,8 @@ export type CommitCallback = (error: KafkaError | undefined, offsets: readonly O
 
 /** The parts of a consumer that are not settings. */
 export interface ConsumerParts<K, V> {
+  readonly lifetime: Lifetime;
+  readonly sends: ClientSends;
   readonly reading: ReadingOptions;
   readonly deserializers: GuardedDeserializers<K, V>;
   /** Custom assignors, which `partition.assignment.strategy` can name. */

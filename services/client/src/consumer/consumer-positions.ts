@@ -61,7 +61,7 @@ export class ConsumerPositions<K, V> {
     this.#lifecycle.checkOpen();
     checkPartitions(call, partitions);
     for (const partition of partitions.length === 0 ? this.#partitions.list() : partitions) {
-      this.#beforeMove(partition).resetTo(parseResetPolicy(policy), false);
+      this.#beforeMove(partition).resetTo(parseResetPolicy(policy));
     }
     this.#fetcher.wake();
   }
@@ -69,6 +69,9 @@ export class ConsumerPositions<K, V> {
   /** A position that the application chooses refers to the topic that currently has this name. */
   #beforeMove(partition: TopicPartition): PartitionState<K, V> {
     const state = this.#partitions.get(partition);
+    const { pinned } = this.#partitions.activity;
+    // An application may seek only to look at the position.
+    if (!pinned.has(state)) pinned.set(state, state.progress.toCommit);
     state.source = 'application';
     state.isTouched = true;
     state.progress.discard();
@@ -82,7 +85,7 @@ export class ConsumerPositions<K, V> {
     for (;;) {
       this.#lifecycle.checkInGroup();
       const state = this.#partitions.get(partition);
-      if (state.hasPosition) return state.next.offset;
+      if (state.hasPosition) return state.progress.next.offset;
       if (state.isAwaitingCommitted) this.#group()?.loadCommitted();
       if (state.failure !== undefined) throw state.failure;
       if (this.#cluster.nowMs() >= deadlineMs) {

@@ -132,7 +132,7 @@ describe('reading', () => {
       const values: string[] = [];
       for await (const record of consumer) {
         values.push((record.value as Buffer).toString());
-        if (values.length === count) break;
+        if (values.length === count && consumer.acknowledge(record)) break;
       }
       return values;
     };

@@ -33,14 +33,10 @@ import type { ApplicationMember } from './groups/application-member.ts';
 import { ConsumerGroup } from './groups/consumer-group.ts';
 import type { ConsumerHealth, MemberIdentity, RebalanceListener } from './groups/group-host.ts';
 import { without } from './groups/handover.ts';
+import type { PartitionProgress } from './partition-progress.ts';
 import { RecordDelivery } from './record-delivery.ts';
-import {
-  callingHandlerMs,
-  type ExactlyOnceOptions,
-  type RecordHandler,
-  type RunOptions,
-  type TransactionalHandler,
-} from './record-runner.ts';
+import { callingHandlerMs } from './record-runner.ts';
+import type { ExactlyOnceOptions, RecordHandler, RunOptions, TransactionalHandler } from './run-options.ts';
 
 /**
  * Reads records from the partitions that its group assigns (`subscribe`) or from explicitly assigned partitions
@@ -62,7 +58,7 @@ export class Consumer<K = Buffer, V = Buffer> {
   readonly #lifecycle: ConsumerLifecycle;
   readonly #delivery: RecordDelivery<K, V>;
   readonly #positions: ConsumerPositions<K, V>;
-  readonly #acknowledgements: Acknowledgements | undefined;
+  readonly #acknowledgements: Acknowledgements;
   #onOutOfRange: Parameters<Consumer['onOutOfRange']>[0] | undefined;
   readonly #notify: Notifier<KafkaError | undefined, readonly OffsetToCommit[]>;
 
@@ -74,7 +70,9 @@ export class Consumer<K = Buffer, V = Buffer> {
     this.#notify = notifier(cluster.logger, () => cluster.nowMs(), 'the callback of commitAsync failed');
     const group = (): ConsumerGroup | undefined => this.#group;
     const limits = acknowledgementLimits(parts.reading, config);
-    const acknowledgements = limits && new Acknowledgements(cluster, limits, () => this.#delivery.polling.wakeSoon());
+    const mode = parts.reading.acknowledgementMode ?? 'implicit';
+    const acknowledgements = new Acknowledgements(cluster, mode, limits, () => this.#delivery.polling.wakeSoon());
+    const { lifetime } = parts;
     this.#acknowledgements = acknowledgements;
     const fetcher = new Fetcher<K, V>(cluster, config, {
       deserializers: parts.deserializers,
@@ -88,30 +86,31 @@ export class Consumer<K = Buffer, V = Buffer> {
       drop: (state) => {
         state.progress.discard();
         // The end of the close reports what remains.
-        if (!this.#lifecycle.isClosed) state.progress.unacknowledged?.removeBetween(0);
+        if (lifetime.phase === 'open') state.progress.forgetFrom(0n);
         this.#delivery.runs.runner?.forget(state);
       },
       loadCommitted: () => this.#group?.loadCommitted(),
       onChange: () => fetcher.wake(),
-      acknowledgements,
+      finishing: acknowledgements,
     });
-    this.#lifecycle = new ConsumerLifecycle(cluster, {
+    this.#lifecycle = new ConsumerLifecycle(cluster, lifetime, {
       group,
-      stopDelivery: () => this.#delivery.polling.wake(),
-      loopCommitted: () => this.#delivery.loopCommitted(),
+      loopFinished: (isAfterListener) => this.#delivery.loopFinished(isAfterListener),
       handlersFinished: () => this.#delivery.runs.drain(this.assignment()),
-      abortHandlers: () => {
-        for (const state of this.#partitions.values()) this.#delivery.runs.runner?.forget(state);
-      },
       stopFetching: () => {
         fetcher.close();
-        acknowledgements?.close();
+        acknowledgements.close();
       },
     });
-    parts.deserializers.isClosing = () => this.isClosing;
+    lifetime.closing.addEventListener('abort', () => this.#delivery.polling.wake());
+    lifetime.aborted.addEventListener('abort', () => {
+      if (lifetime.phase === 'aborted')
+        for (const state of this.#partitions.values()) this.#delivery.runs.runner?.forget(state);
+    });
     const shared = {
       cluster,
       config,
+      lifetime,
       lifecycle: this.#lifecycle,
       partitions: this.#partitions,
       fetcher,
@@ -120,15 +119,17 @@ export class Consumer<K = Buffer, V = Buffer> {
     };
     this.#delivery = new RecordDelivery({ ...shared, ...parts });
     this.#positions = new ConsumerPositions({ ...shared, delivery: this.#delivery });
+    this.#delivery.guarded(this);
     if (config['group.id'] === '') return;
     const host = groupHostOf(config, this.#partitions, this.#delivery);
-    this.#group = new ConsumerGroup(cluster, config, host, parts.assignors);
+    this.#group = new ConsumerGroup(cluster, config, host, parts.sends, parts.assignors);
   }
 
   /**
    * Joins the group `group.id` and subscribes to these topics, or to all topics that match the pattern. The group
    * distributes the partitions among its members. The call replaces an earlier subscription, whose other topics
-   * return no further records. Throws `IllegalStateError` while partitions are assigned with `assign`.
+   * return no further records. Throws `IllegalStateError` if that would drop a topic before the first read, or while
+   * partitions are assigned with `assign`.
    */
   subscribe(topics: readonly string[] | RegExp, listener?: RebalanceListener): void {
     this.#lifecycle.checkOpen();
@@ -258,19 +259,20 @@ export class Consumer<K = Buffer, V = Buffer> {
   }
 
   /**
-   * Marks records as processed, in any order. Requires `acknowledgementMode: 'explicit'`, and the objects that the
-   * consumer has returned, which may have been changed. Sends no request: the next commit includes the records.
+   * Marks records as processed, in any order. Requires the objects that the consumer has returned, which may have been
+   * changed. Sends no request: the next commit includes the records. Without `acknowledgementMode: 'explicit'`, it is
+   * needed only for the record or batch at which you leave a loop.
    *
    * Returns false if a record was acknowledged before, or if the consumer no longer waits for it because of a
    * revocation, a seek, a restarted loop or `close`.
    */
   acknowledge(records: ConsumerRecord<unknown, unknown> | readonly ConsumerRecord<unknown, unknown>[]): boolean {
-    return this.#needAcknowledgements('acknowledge').acknowledge(records);
+    return this.#acknowledgements.acknowledge(records);
   }
 
   /** Returns whether `acknowledge` would count. A record that has waited in a queue can otherwise be skipped. */
   awaitsAcknowledgement(record: ConsumerRecord<unknown, unknown>): boolean {
-    return this.#needAcknowledgements('awaitsAcknowledgement').awaits(record);
+    return this.#acknowledgements.awaits(record);
   }
 
   /**
@@ -287,7 +289,7 @@ export class Consumer<K = Buffer, V = Buffer> {
     checkOptions('commitSync', options);
     const timeoutMs = options.timeoutMs ?? this.#config['default.api.timeout.ms'];
     await group.commit(offsets ?? this.#partitions.positions(), this.#cluster.nowMs() + timeoutMs);
-    this.#delivery.progress.finish();
+    this.#delivery.reader.rest();
   }
 
   /**
@@ -338,8 +340,9 @@ export class Consumer<K = Buffer, V = Buffer> {
   }
 
   /**
-   * Iterates over the records until the consumer is closed. After `break` or an error, the next loop or poll continues
-   * with the next record. To receive the unfinished record again, use `records({ repeatUnfinished: true })`.
+   * Iterates over the records until the consumer is closed. After `break` or an error, the next read returns the
+   * unfinished record again, unless you have acknowledged or committed it. Node streams and RxJS read ahead, and are
+   * refused without `acknowledgementMode: 'explicit'`.
    */
   [Symbol.asyncIterator](): AsyncIterableIterator<ConsumerRecord<K, V>> {
     return this.records();
@@ -391,17 +394,17 @@ export class Consumer<K = Buffer, V = Buffer> {
   /** Returns the state of the consumer and its group membership, for health checks. */
   health(): ConsumerHealth {
     const health = this.#group?.health() ?? {
-      status: this.#lifecycle.isClosed ? 'closed' : 'idle',
+      status: this.#parts.lifetime.phase === 'open' ? 'idle' : 'closed',
       assignedPartitions: this.#partitions.size,
       sincePollMs: 0,
       reason: this.#cluster.problems.reason,
       ...{ memberId: '', generation: -1, coordinator: -1, sinceHeartbeatMs: undefined, error: undefined },
     };
-    const reason = health.reason ?? this.#acknowledgements?.reason ?? this.#delivery.results.reason;
+    const reason = health.reason ?? this.#acknowledgements.reason ?? this.#delivery.runs.runner?.reason;
     return {
       ...health,
       reason,
-      ...(this.#acknowledgements && { unacknowledgedRecords: this.#acknowledgements.count }),
+      ...(this.#acknowledgements.isExplicit && { unacknowledgedRecords: this.#acknowledgements.count }),
     };
   }
 
@@ -462,17 +465,22 @@ export class Consumer<K = Buffer, V = Buffer> {
    * because the application may have closed what the handler needs.
    */
   get isClosing(): boolean {
-    return this.#lifecycle.isClosing;
+    return this.#parts.lifetime.isClosing;
   }
 
-  /** @internal Starts no further record, except for a running job of the closing client. */
-  awaitClose(isInJob: () => boolean): void {
-    this.#lifecycle.isInLastJob ??= isInJob;
+  /** @internal From now on, a polled record stays unfinished until `progressOf(partition).finish` passes it. */
+  finishInRanges(): void {
+    this.#acknowledgements.mode = 'ranges';
+  }
+
+  /** @internal Undefined unless the partition is assigned. */
+  progressOf({ topic, partition }: TopicPartition): Pick<PartitionProgress, 'toCommit' | 'finish'> | undefined {
+    return this.#partitions.find(topic, partition)?.progress;
   }
 
   /** @internal Resolves when the body of a loop has finished its current records. */
   loopFinished(): Promise<void> {
-    return this.#delivery.progress.finished();
+    return this.#delivery.reader.rested();
   }
 
   /** @internal Counts as a poll for max.poll.interval.ms, but starts no rebalance. */
@@ -488,11 +496,6 @@ export class Consumer<K = Buffer, V = Buffer> {
   /** Same as `close()`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  #needAcknowledgements(call: string): Acknowledgements {
-    if (this.#acknowledgements !== undefined) return this.#acknowledgements;
-    throw new IllegalStateError(`${call} needs a consumer with acknowledgementMode: 'explicit'`);
   }
 
   #needGroup(call: string): ConsumerGroup {

@@ -11,7 +11,8 @@ import type { ClientLogger } from '../logger.ts';
 import type { Producer } from '../producer/producer.ts';
 import { causesOf, textOf } from '../thrown.ts';
 import type { RecordBytes } from './deserialization.ts';
-import { type DeadLetterWriter, describeError, placeOf } from './record-runner.ts';
+import { describeError, placeOf } from './record-runner.ts';
+import type { DeadLetterWriter } from './run-options.ts';
 
 /**
  * Writes a record unchanged, with additional headers for its origin and the error. `bytesOf` returns the bytes of a

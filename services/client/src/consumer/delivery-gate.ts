@@ -1,10 +1,11 @@
+import type { Lifetime } from '../rules/lifetime.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import type { PartitionState } from './partition-state.ts';
 
 export interface DeliveryGateParts {
   /** Whether the partition is being revoked, is lost, or belongs to a topic that is no longer subscribed to. */
   readonly isLeaving: (partition: TopicPartition) => boolean;
-  readonly isClosing: () => boolean;
+  readonly lifetime: Lifetime;
   /** Detects an expired session. After a handler has blocked the event loop, the next one would precede the timers. */
   readonly checkSession: () => void;
 }
@@ -20,13 +21,9 @@ export class DeliveryGate<K, V> {
     this.#parts = parts;
   }
 
-  get isClosing(): boolean {
-    return this.#parts.isClosing();
-  }
-
   /** Whether the consumer keeps the partition. Otherwise, its records and errors are left to its next owner. */
   isOwned(state: PartitionState<K, V>): boolean {
-    return state.isAssigned && !this.isClosing && !this.#parts.isLeaving(state);
+    return state.isAssigned && !this.#parts.lifetime.isClosing && !this.#parts.isLeaving(state);
   }
 
   isOpen(state: PartitionState<K, V>): boolean {

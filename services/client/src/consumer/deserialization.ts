@@ -2,6 +2,7 @@ import { type ConsumerRecord, type Deserializers, RecordDeserializationError } f
 import { channels } from '../diagnostics/channels.ts';
 import { ConfigError } from '../errors.ts';
 import type { ClientLogger } from '../logger.ts';
+import type { Lifetime } from '../rules/lifetime.ts';
 import { type Content, copyOfContent } from '../rules/own-bytes.ts';
 import type { AsyncDeserializer } from '../serialization/serde.ts';
 import { messageOf } from '../thrown.ts';
@@ -60,25 +61,23 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
   readonly #logger: ClientLogger;
   readonly #name: { readonly clientId: string; readonly groupId: string };
   readonly counters: DeserializationCounters = { skippedRecords: 0, rawRecords: 0 };
-  /** Set by a consumer. The application may have closed what a deserializer needs, which must not skip a record. */
-  isClosing = (): boolean => false;
+  readonly #lifetime: Lifetime | undefined;
   #keepsBytes = false;
 
   constructor(
     parts: { readonly key?: AsyncDeserializer<K> | undefined; readonly value?: AsyncDeserializer<V> | undefined },
     onError: DeserializationPolicy | DeserializationErrorHandler,
     { logger, ...name }: { readonly logger: ClientLogger; readonly clientId: string; readonly groupId: string },
+    lifetime?: Lifetime,
   ) {
+    this.#lifetime = lifetime;
     this.#name = name;
     this.#key = parts.key;
     this.#value = parts.value;
     this.#onError = onError;
     this.#logger = logger;
-    if (typeof onError === 'function' || ['fail', 'skip', 'raw'].includes(onError)) return;
-    const rule = `'onDeserializationError' must be a function, ${policyRule}, not '${String(onError)}'`;
-    // An unknown value skips records, which is harmless only if the application has meant that.
-    if (!/skip|ignore|continue|drop|discard|log|warn/i.test(String(onError))) throw new ConfigError(rule);
-    logger.warn({}, `${rule}; 'skip' applies`);
+    if (typeof onError === 'function' || isPolicy(onError)) return;
+    throw new ConfigError(`'onDeserializationError' must be a function, ${policyRule}, not '${String(onError)}'`);
   }
 
   /** Makes `bytesOf` return the original bytes of all records from now on. Returns whether that is a change. */
@@ -111,14 +110,10 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
         try {
           if (typeof fields[part] === 'object') content[part] = await deserialized(kept && deserializer, raw, part);
         } catch (error) {
-          const failed = undecodable<K, V>({ ...fields, ...copyOfContent(original) }, part, error);
-          ReadRecord.setTicket(failed, ReadRecord.ticketOf(record));
-          return failed;
+          return undecodable<K, V>(record, { ...fields, ...copyOfContent(original) }, part, error);
         }
       }
-      const restored = Object.isFrozen(record) ? blankRecord() : record;
-      ReadRecord.keep(restored, kept);
-      ReadRecord.setTicket(restored, ReadRecord.ticketOf(record));
+      const restored = Object.isFrozen(record) ? ReadRecord.blankOf(record) : record;
       return Object.assign(restored, raw, content) as ConsumerRecord<K, V>;
     };
   }
@@ -159,9 +154,9 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
   }
 
   #failed(raw: ConsumerRecord, part: 'key' | 'value', cause: unknown, key?: unknown): Applied<K, V> {
-    const unchanged = undecodable<K, V>(raw, part, cause);
+    const unchanged = undecodable<K, V>(raw, raw, part, cause);
     const { error } = unchanged;
-    if (this.isClosing()) throw error;
+    if (this.#lifetime?.onFailure(true) === 'release') throw error;
     if (key !== undefined) keysOfRawRecords.set(error, key);
     const result = typeof this.#onError === 'function' ? this.#onError(error) : this.#onError;
     if (!isThenable(result)) return this.#follow(result, error, unchanged);
@@ -169,11 +164,15 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
   }
 
   #follow(
-    result: unknown,
+    policy: unknown,
     error: RecordDeserializationError,
     raw: ConsumerRecord<K, V>,
   ): ConsumerRecord<K, V> | undefined {
-    const policy = result === 'fail' || result === 'raw' ? result : 'skip';
+    if (!isPolicy(policy)) {
+      const { topic, partition } = raw;
+      const message = `onDeserializationError did not return ${policyRule} for this error: ${error.message}`;
+      throw new ConfigError(message, { topic, partition, cause: error });
+    }
     if (channels.undecodable.hasSubscribers) channels.undecodable.publish({ ...this.#name, error, policy });
     if (policy === 'fail') throw error;
     if (policy === 'raw') {
@@ -183,15 +182,13 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
     const count = ++this.counters.skippedRecords;
     if (count > skipsLogged && count % skipsLoggedEvery !== 0) return undefined;
     const fields = { err: error, topic: raw.topic, partition: raw.partition, offset: String(raw.offset) };
-    const reason = result === policy ? '' : `, because onDeserializationError did not return ${policyRule}`;
-    this.#logger.warn({ ...fields, ...this.counters }, `skipped a record that cannot be deserialized${reason}`);
+    this.#logger.warn({ ...fields, ...this.counters }, 'skipped a record that cannot be deserialized');
     return undefined;
   }
 }
 
-function blankRecord(): object {
-  const content = { offset: 0, timestampMs: 0, key: null, value: null, headers: [] };
-  return new ReadRecord({ topic: '', partition: 0 }, content, { timestampType: 'CreateTime', partitionLeaderEpoch: 0 });
+function isPolicy(value: unknown): value is DeserializationPolicy {
+  return value === 'fail' || value === 'skip' || value === 'raw';
 }
 
 function deserialized(
@@ -209,10 +206,15 @@ function isThenable(value: unknown): value is PromiseLike<unknown> {
 }
 
 /** Returns the record as bytes. It is not that of the error, which an error handler may change to forward it. */
-function undecodable<K, V>(raw: ConsumerRecord, part: 'key' | 'value', cause: unknown): Required<ConsumerRecord<K, V>> {
+function undecodable<K, V>(
+  read: object,
+  raw: ConsumerRecord,
+  part: 'key' | 'value',
+  cause: unknown,
+): Required<ConsumerRecord<K, V>> {
   const { topic, partition, offset } = raw;
   const reason = messageOf(cause);
   const message = `the ${part} of the record at offset ${offset} of ${topic}-${partition} cannot be deserialized: ${reason}`;
   const error = new RecordDeserializationError(message, { topic, partition, offset, cause, origin: part, record: raw });
-  return Object.assign(blankRecord(), raw, { error }) as unknown as Required<ConsumerRecord<K, V>>;
+  return Object.assign(ReadRecord.blankOf(read), raw, { error }) as unknown as Required<ConsumerRecord<K, V>>;
 }

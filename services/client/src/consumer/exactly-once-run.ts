@@ -2,7 +2,6 @@ import { errorCodes } from '@naru/kafka-protocol';
 import { backoffMs, sleep } from '@naru/runtime';
 import type { OffsetToCommit } from '../committed-offset.ts';
 import type { ConsumerConfig } from '../config.ts';
-import type { ConsumerRecord } from '../consumer-record.ts';
 import {
   CommitFailedError,
   ConfigError,
@@ -11,15 +10,18 @@ import {
   TransactionAbortableError,
   UnknownTopicOrPartitionError,
   UnknownTransactionEndError,
+  UnrecoverableError,
 } from '../errors.ts';
+import { PostponeError } from '../postpone-error.ts';
 import type { Transaction } from '../producer/transactions/transaction.ts';
+import { ReturnedGeneratorError } from '../rules/returned-work.ts';
 import { partitionKey, type TopicPartition } from '../topic-partition.ts';
 import type { ConsumerGroup } from './groups/consumer-group.ts';
 import type { HandlerRunsParts } from './handler-runs-parts.ts';
-import type { OpenRecords } from './open-records.ts';
-import type { PartitionState } from './partition-state.ts';
+import type { OpenDelivery, PartitionState } from './partition-state.ts';
 import { iterationPollMs } from './poll-loop.ts';
-import { type ExactlyOnceOptions, RecordRunner, type TransactionalHandler } from './record-runner.ts';
+import { RecordRunner } from './record-runner.ts';
+import type { ExactlyOnceOptions, TransactionalHandler } from './run-options.ts';
 
 /** Keeps the consumer informed about the records that are being processed. */
 export interface RunnerHost<K, V> {
@@ -28,20 +30,11 @@ export interface RunnerHost<K, V> {
   endRunner(): void;
 }
 
-/** The part of a transaction that concerns one partition. */
-interface Share<K, V> {
-  readonly state: PartitionState<K, V>;
-  /** Differs from the generation of the state after a seek. */
-  readonly generation: number;
-  readonly firstOffset: number;
-  /** The highest offset whose handler has started; -1 if there is none. */
-  lastStarted: number;
-}
-
 /** The input of a transaction. It has no records if only transaction markers or aborted records have arrived. */
 interface Input<K, V> {
-  readonly records: readonly OpenRecords<K, V>[];
-  readonly shares: ReadonlyMap<string, Share<K, V>>;
+  readonly records: readonly OpenDelivery<K, V>[];
+  /** The offset at which the transaction begins in each of its partitions. */
+  readonly starts: ReadonlyMap<PartitionState<K, V>, number>;
 }
 
 /** No offsets describe exactly the records that were handled, so the transaction must be aborted. */
@@ -91,7 +84,7 @@ export class ExactlyOnceRun<K, V> {
     const { config } = parts;
     const group = parts.group();
     if (group === undefined) throw new IllegalStateError("run with exactlyOnce needs a 'group.id'");
-    const wrong = parts.acknowledgements
+    const wrong = parts.acknowledgements.isExplicit
       ? "commits the records of each transaction together: remove acknowledgementMode: 'explicit'"
       : problemOf(config, options);
     if (wrong !== undefined) throw new ConfigError(`run with exactlyOnce ${wrong}`);
@@ -110,7 +103,7 @@ export class ExactlyOnceRun<K, V> {
       if (!(await this.#tryAgain(() => exactlyOnce.initTransactions()))) continue;
       const input = await this.#poll();
       if (input === undefined) return;
-      if (input.shares.size > 0 && (await this.#tryAgain(() => this.#process(input)))) this.#attempt = 1;
+      if (input.starts.size > 0 && (await this.#tryAgain(() => this.#process(input)))) this.#attempt = 1;
     }
   }
 
@@ -120,20 +113,17 @@ export class ExactlyOnceRun<K, V> {
     const { signal } = this.#options;
     const max = Math.min(this.#recordsMax, config['max.poll.records']);
     const skipping = (): PartitionState<K, V>[] => gate.skipping(partitions.values());
-    const shares = new Map<string, Share<K, V>>();
-    const include = (state: PartitionState<K, V>, firstOffset: number): void => {
-      const key = partitionKey(state.topic, state.partition);
-      if (!shares.has(key)) shares.set(key, { state, generation: state.generation, firstOffset, lastStarted: -1 });
-    };
+    const starts = new Map<PartitionState<K, V>, number>();
     try {
       const records = await polling.poll({
         ...{ timeoutMs: iterationPollMs, max, signal, isContinued: this.#hasPolled },
         isEnough: () => skipping().length > 0,
       });
-      for (const { state, offset, stage } of records) if (stage !== 'closed') include(state, Number(offset));
+      for (const state of skipping()) starts.set(state, state.skippedFrom);
+      for (const { progress, offset, stage } of records)
+        if (stage !== 'closed') starts.set(progress.state, Number(offset));
       this.#hasPolled = true;
-      for (const state of skipping()) include(state, state.skippedFrom);
-      return { records, shares };
+      return { records, starts };
     } catch (error) {
       if (signal?.aborted || isClosed()) return undefined;
       throw error;
@@ -152,10 +142,15 @@ export class ExactlyOnceRun<K, V> {
         this.#recordsMax = 1;
         return false;
       }
+      if (error instanceof PostponeError) {
+        await this.#postpone(error.delayMs);
+        return false;
+      }
       // Closing the client closes the producer as well.
       if (isClosed() && error instanceof KafkaError) return false;
       const attempt = this.#attempt++;
-      if (!isTransient(error) && attempt >= (retry?.attempts ?? 1)) throw error;
+      const isFinal = error instanceof UnrecoverableError || error instanceof ReturnedGeneratorError;
+      if (isFinal || (!isTransient(error) && attempt >= (retry?.attempts ?? 1))) throw error;
       cluster.logger.warn({ err: error, attempt }, 'the transaction was not committed; its records will be read again');
       const firstMs = retry?.backoffMs;
       const pauseMs = firstMs === undefined ? cluster.retryPauseMs(attempt) : backoffMs(attempt - 1, firstMs);
@@ -164,14 +159,24 @@ export class ExactlyOnceRun<K, V> {
     }
   }
 
+  /** Waits in a poll without records, so that the consumer stays in its group. */
+  async #postpone(timeoutMs: number): Promise<void> {
+    const { polling, isClosed } = this.#parts;
+    const { signal } = this.#options;
+    this.#recordsMax = 1;
+    await polling.poll({ timeoutMs, max: 0, signal, isContinued: true }).catch((error: unknown) => {
+      if (!signal?.aborted && !isClosed()) throw error;
+    });
+  }
+
   async #process(input: Input<K, V>): Promise<void> {
-    const { cluster, partitions, progress } = this.#parts;
+    const { cluster, partitions, reader } = this.#parts;
     const { memberId, life } = this.#group.identity;
     const beganMs = cluster.nowMs();
     const count = input.records.reduce((sum, open) => sum + open.allWaiting.length, 0);
     let handledMs = beganMs;
     let offsets: OffsetToCommit[] = [];
-    progress.isWorking = true;
+    reader.isWorking = true;
     try {
       const handle = this.#prepare(input);
       await this.#options.exactlyOnce.transaction(async (transaction) => {
@@ -190,19 +195,21 @@ export class ExactlyOnceRun<K, V> {
       this.#host.endRunner();
     } catch (error) {
       this.#host.endRunner();
-      const retained = [...input.shares].filter(([, { state }]) => state.isAssigned || this.#reassigned(input, state));
-      partitions.restart(new Map(retained.map(([key, { firstOffset }]) => [key, firstOffset])));
+      const retained = [...input.starts].filter(([state]) => state.isAssigned || this.#reassigned(input, state));
+      partitions.restart(
+        new Map(retained.map(([{ topic, partition }, start]) => [partitionKey(topic, partition), start])),
+      );
       throw error;
     } finally {
-      progress.finish();
+      reader.rest();
     }
     if (count > 0) this.#adapt(count, handledMs - beganMs, cluster.nowMs() - handledMs);
   }
 
   /** A partition that `assign` has removed and added during the transaction may have loaded an outdated offset. */
-  #reassigned({ shares }: Input<K, V>, { topic, partition }: TopicPartition): PartitionState<K, V> | undefined {
+  #reassigned({ starts }: Input<K, V>, { topic, partition }: TopicPartition): PartitionState<K, V> | undefined {
     const state = this.#parts.partitions.find(topic, partition);
-    return state?.isTouched || state === shares.get(partitionKey(topic, partition))?.state ? undefined : state;
+    return state === undefined || state.isTouched || starts.has(state) ? undefined : state;
   }
 
   /** The longer a commit takes, the more records a transaction contains. */
@@ -215,16 +222,16 @@ export class ExactlyOnceRun<K, V> {
    * Queues the records, and returns a function that resolves when their handlers have finished. If time runs out, the
    * remaining records move to the next transaction.
    */
-  #prepare({ records, shares }: Input<K, V>): (transaction: Transaction<unknown, unknown>) => Promise<void> {
-    const { cluster, gate, results, isClosed } = this.#parts;
+  #prepare({ records }: Input<K, V>): (transaction: Transaction<unknown, unknown>) => Promise<void> {
+    const { cluster, gate, lifetime } = this.#parts;
     const { concurrency, orderBy, signal: ownSignal } = this.#options;
     const stop = new AbortController();
     const signal = ownSignal === undefined ? stop.signal : AbortSignal.any([stop.signal, ownSignal]);
     let isFirst = true;
     let wake = (): void => {};
-    signal.addEventListener('abort', () => wake(), { once: true });
-    const poll = async (_: number, isEnough: () => boolean, ended: AbortSignal): Promise<void> => {
-      if (!isFirst && !runner.isDone && !isEnough() && !ended.aborted) {
+    const poll = async (_: unknown, ended: AbortSignal): Promise<void> => {
+      if (isFirst) ended.addEventListener('abort', () => wake(), { once: true });
+      else if (!runner.isDone) {
         await new Promise<void>((resolve) => {
           wake = resolve;
         });
@@ -232,20 +239,14 @@ export class ExactlyOnceRun<K, V> {
       isFirst = false;
       if (runner.isDone) stop.abort();
     };
-    const shareOf = ({ topic, partition }: ConsumerRecord<K, V>): Share<K, V> =>
-      shares.get(partitionKey(topic, partition)) as Share<K, V>;
     const handler: TransactionalHandler<K, V> = this.#handler;
     const attempt = this.#attempt;
     let transaction: Transaction<unknown, unknown>;
     const runner: RecordRunner<K, V> = new RecordRunner<K, V>(
       cluster,
       { concurrency, orderBy, signal },
-      (record, context) => {
-        const share = shareOf(record);
-        share.lastStarted = Math.max(share.lastStarted, Number(record.offset));
-        return handler(record, { ...context, attempt, transaction });
-      },
-      { poll, gate, results, wakePoll: () => wake(), isClosed },
+      (record, context) => handler(record, { ...context, attempt, transaction }),
+      { poll, gate, lifetime, isTransactional: true, wakePoll: () => wake() },
     );
     runner.add(records);
     this.#host.runner = runner;
@@ -261,29 +262,24 @@ export class ExactlyOnceRun<K, V> {
   }
 
   /** Returns the next offsets of the transaction's partitions. Throws if a handled record would be read again. */
-  async #offsetsAfter({ shares }: Input<K, V>): Promise<OffsetToCommit[]> {
+  async #offsetsAfter({ starts }: Input<K, V>): Promise<OffsetToCommit[]> {
     const { cluster, config, partitions, polling, isClosed } = this.#parts;
     const deadlineMs = cluster.nowMs() + config['request.timeout.ms'];
     // After `seekToBeginning` or `seekToEnd`, the position is being looked up.
-    const isInLookup = ({ state }: Share<K, V>): boolean =>
+    const isInLookup = (state: PartitionState<K, V>): boolean =>
       state.isAssigned && !state.hasPosition && state.failure === undefined;
-    while ([...shares.values()].some(isInLookup) && cluster.nowMs() < deadlineMs && !isClosed()) {
+    while ([...starts.keys()].some(isInLookup) && cluster.nowMs() < deadlineMs && !isClosed()) {
       await polling.arrival(deadlineMs, undefined);
     }
     const positions = new Map(partitions.positions().map((next) => [partitionKey(next.topic, next.partition), next]));
-    return [...shares].flatMap(([key, share]) => {
-      const next = share.state.isAssigned ? positions.get(key) : undefined;
+    return [...starts].flatMap(([state, start]) => {
+      const next = state.isAssigned ? positions.get(partitionKey(state.topic, state.partition)) : undefined;
       // With `orderBy: 'key'`, a record may have been handled before an earlier record that is now left over.
-      const isComplete =
-        next === undefined ? share.lastStarted < 0 : hasMoved(share) || next.offset > share.lastStarted;
+      const isComplete = (next?.offset ?? start) > state.progress.lastReceived;
       if (!isComplete) throw new InterruptedError();
       return next ?? [];
     });
   }
-}
-
-function hasMoved<K, V>({ state, generation }: Share<K, V>): boolean {
-  return state.generation !== generation;
 }
 
 function problemOf(config: ConsumerConfig, options: object): string | undefined {

@@ -28,6 +28,8 @@ export interface FetcherParts<K, V> {
   readonly onOutOfRange?: (state: PartitionState<K, V>, logStartOffset: number) => void;
 }
 
+const latest: ResetPolicy = { kind: 'latest' };
+
 /**
  * Prefetches records for the application. A partition is fetched again as soon as less than `max.partition.fetch.bytes`
  * of it are buffered, so that the next response is in flight while the application processes the previous one. The
@@ -83,7 +85,7 @@ export class Fetcher<K, V> {
 
   /** Sets the start of a partition without a position according to `auto.offset.reset`. */
   begin(state: PartitionState<K, V>, reason?: string): void {
-    const policy = this.#resetPolicy;
+    const policy = this.#config.startsAtEnd && reason === undefined ? latest : this.#resetPolicy;
     state.resetTo(policy);
     if (policy.kind !== 'none') return;
     const { topic, partition } = state;
@@ -398,12 +400,10 @@ export class Fetcher<K, V> {
       });
       return true;
     }
-    this.#cluster.logger.warn(
-      { topic, partition, offset: fetchOffset, reset: this.#resetPolicy.kind },
-      'offset out of range',
-    );
+    const policy = this.#config.startsAtEnd && !wasDeleted ? latest : this.#resetPolicy;
+    this.#cluster.logger.warn({ topic, partition, offset: fetchOffset, reset: policy.kind }, 'offset out of range');
     this.#parts.onOutOfRange?.(state, result.logStartOffset);
-    state.resetTo(this.#resetPolicy);
+    state.resetTo(policy);
     return false;
   }
 

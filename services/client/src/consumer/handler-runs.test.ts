@@ -34,7 +34,7 @@ test.each([undefined, serdes.json(), serdes.bytes()])(
       const consumer = scene.consumer<Buffer, unknown>({ value });
       const seen: string[] = [];
       // This loop leaves records in the buffer that were deserialized before the run.
-      for await (const _ of consumer) break;
+      for await (const record of consumer) if (consumer.acknowledge(record)) break;
       await consumer.run({ retry: { attempts: 3 }, deadLetter: 'out' }, (record, { attempt }) => {
         if (record.offset > 1n) return void consumer.close();
         seen.push(JSON.stringify(record));
@@ -64,25 +64,43 @@ test('a retry keeps the fields that were added to the record, but not those of i
     expect(seen).toEqual([false, false, true, false]);
   }));
 
+test.each([{ deadLetter: null }, { concurrency: '4', retry: { attempts: '2' } }, { name: 'billing', topics: ['t'] }])(
+  'with %o, run stops at the failed record',
+  (options) =>
+    play(async (scene) => {
+      const run = scene.consumer().run(options as never, ({ offset }) => offset === 3n && expect.unreachable('failed'));
+      await expect(run).rejects.toThrow('failed');
+      expect(scene.committed).toBe(3);
+    }),
+);
+
 test.each([
-  [{ deadLetter: null }, 0],
-  [{ deadLetter: false }, 1],
-  [{ concurrency: '4', retry: { attempts: '2' } }, 0],
-  [{ concurrency: 0, orderBy: 'keys', retry: 3, retries: 3 }, 4],
-])('with %o, run stops at the failed record after %i warnings', (options, count) =>
+  { concurrency: Number.NaN },
+  { concurrency: 0 },
+  { concurency: 4 },
+  { retry: { attempts: Number.NaN } },
+  { retry: { retries: 3 } },
+  { retry: 3 },
+  { retries: 3 },
+  { orderBy: 'keys' },
+  { deadLetter: false },
+  { deadletter: 'out' },
+  { autoCommit: false },
+  { pauseOnOutage: true },
+  { signal: new AbortController() },
+])('run refuses %o', (options) =>
   play(async (scene) => {
-    const run = scene.consumer().run(options as never, ({ offset }) => offset === 3n && expect.unreachable('failed'));
-    await expect(run).rejects.toThrow('failed');
-    expect([scene.committed, scene.warnings.filter((text) => text.includes('ignores')).length]).toEqual([3, count]);
+    const run = scene.consumer().run(options as never, () => expect.unreachable());
+    await expect(run).rejects.toThrow(ConfigError);
+    await expect(run).rejects.toThrow(`'${Object.keys(options)[0]}`);
   }),
 );
 
-test('options that would hang or discard records are rejected', () =>
+test.each(['throw', 'ignore'])("the policy '%s' is refused", (policy) =>
   play(async (scene) => {
-    for (const options of [{ concurrency: Number.NaN }, { retry: { attempts: Number.NaN } }])
-      await expect(scene.consumer().run(options, () => {})).rejects.toThrow(ConfigError);
-    expect(() => scene.consumer({ onDeserializationError: 'throw' as never })).toThrow(ConfigError);
-  }));
+    expect(() => scene.consumer({ onDeserializationError: policy as never })).toThrow(ConfigError);
+  }),
+);
 
 test.each([
   ["async 'fail'", async () => 'fail', 3, 0],
@@ -90,8 +108,7 @@ test.each([
   ['null', null, 3, 0],
   ["async 'raw'", async () => 'raw', 20, 0],
   ["async 'skip'", async () => 'skip', 20, 1],
-  ['no result', () => {}, 20, 1],
-  ["'ignore'", 'ignore', 20, 1],
+  ['no result', () => {}, 3, 0],
 ])('onDeserializationError: %s', (_, onError, committed, skipped) =>
   play(async (scene) => {
     const deserialize = (bytes: Buffer) => String(bytes) === '{"n":3}' && expect.unreachable();

@@ -1,6 +1,5 @@
 // Row 117: what a loop commits when it is left, restarted or given careless code.
 import { errorCodes } from '@naru/kafka-protocol';
-import { of } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import type { ConsumerRecord } from '../consumer-record.ts';
 import { ConfigError } from '../errors.ts';
@@ -49,14 +48,6 @@ describe.each([
       expect(scene.committed).toBe(first);
     }));
 
-  test('continues behind it, with one warning', () =>
-    play(async (scene) => {
-      const consumer = scene.consumer();
-      await fail(consumer, {});
-      expect(await rest(scene, consumer, {})).toEqual(range(next, 20));
-      expect(scene.warnings).toEqual([expect.stringContaining('repeatUnfinished')]);
-    }));
-
   test.each([
     [{}, { repeatUnfinished: false }],
     [{ repeatUnfinished: false }, {}],
@@ -70,6 +61,9 @@ describe.each([
   );
 
   test.each([
+    [{}, {}, {}],
+    [{ enableAutoCommit: false }, {}, {}],
+    [{ groupId: '' }, {}, {}],
     [repeat, {}, {}],
     [{}, repeat, {}],
     [{}, {}, repeat],
@@ -160,14 +154,72 @@ describe.each<[string, (consumer: Consumer) => Promise<unknown>]>([
     }));
 });
 
-test('a handler that returns an Observable counts, and is reported', () =>
+test.each(Object.entries(loops))('a loop over %s in a retrying try handles every record', (_, loop) =>
+  play(async (scene) => {
+    const [consumer, handled, errors] = [scene.consumer(), new Set<number>(), [] as string[]];
+    let failures = 0;
+    void scene.sleep(11_000).then(() => consumer.close());
+    const handle = ({ offset }: ConsumerRecord) => {
+      if (offset === 10n && failures++ < 7) throw new Error('failed');
+      handled.add(Number(offset));
+    };
+    while (!consumer.isClosing) await loop(consumer, {}, handle).catch(({ message }) => errors.push(message));
+    expect([handled, scene.committed]).toEqual([new Set(range(0, 20)), 20]);
+    const named = expect.stringMatching(/3 times at the record at offset 10 of t-0.*acknowledge\(record\)/);
+    expect(errors).toEqual([...Array(3).fill('failed'), named, ...Array(4).fill('failed')]);
+  }),
+);
+
+test('a function that returns one record from its loop fails, unless it acknowledges it or asks for repetitions', () =>
   play(async (scene) => {
     const consumer = scene.consumer();
-    void scene.sleep(2_000).then(() => consumer.close());
-    await consumer.run({}, (record) => of(record));
+    const next = async (acknowledges: boolean, options = {}) => {
+      for await (const record of consumer.records(options)) {
+        if (acknowledges) expect([consumer.acknowledge(record), consumer.acknowledge(record)]).toEqual([true, false]);
+        return Number(record.offset);
+      }
+    };
+    for (const _ of range(0, 3)) expect(await next(false)).toBe(0);
+    await expect(next(false)).rejects.toThrow('acknowledge(record)');
+    for (const offset of range(0, 5)) expect(await next(true)).toBe(offset);
+    for (const _ of range(0, 5)) expect(await next(false, { repeatUnfinished: true })).toBe(5);
     await consumer.close();
-    expect([scene.committed, scene.warnings]).toEqual([20, [expect.stringContaining('lastValueFrom')]]);
-    expect(consumer.health().reason).toBe(scene.warnings[0]);
+    expect(scene.committed).toBe(5);
+  }));
+
+test('a batch is repeated from its first record that is not acknowledged', () =>
+  play(async (scene) => {
+    const consumer = scene.consumer();
+    for await (const { records } of consumer.batches()) {
+      const acknowledged = [5, 1, 0, 2].map((index) =>
+        Object.assign(records[index] as ConsumerRecord, { offset: 99n }),
+      );
+      expect(consumer.acknowledge(acknowledged)).toBe(true);
+      expect(records.slice(2, 6).map((record) => consumer.awaitsAcknowledgement(record))).toEqual([
+        false,
+        true,
+        true,
+        false,
+      ]);
+      break;
+    }
+    await scene.sleep(6_000);
+    expect([scene.committed, (await consumer.poll(5_000))[0]?.offset]).toEqual([3, 3n]);
+  }));
+
+test('after a poll, a seek or a commit beyond the position holds until the next read', () =>
+  play(async (scene) => {
+    const consumer = scene.consumer({ maxPollRecords: 5 });
+    for (const _ of range(0, 2)) await consumer.poll(5_000);
+    consumer.seekToEnd();
+    expect(await consumer.position(place)).toBe(20n);
+    await scene.sleep(6_000);
+    expect(scene.committed).toBe(5);
+    consumer.seek(place, 10);
+    await consumer.poll(5_000);
+    await consumer.commitSync([{ ...place, offset: 18 }]);
+    await consumer.close();
+    expect(scene.committed).toBe(18);
   }));
 
 test('dead letters go to the brokers of the consumer if the client has none', () =>
@@ -183,7 +235,7 @@ test('dead letters go to the brokers of the consumer if the client has none', ()
 
 test('a position that was only looked up is not committed', () =>
   play(async (scene) => {
-    const consumer = scene.client.consumer({ groupId: 'g' });
+    const consumer = scene.client.consumer({ groupId: 'g', autoOffsetReset: 'latest' });
     consumer.assign([place]);
     expect(await consumer.position(place)).toBe(20n);
     consumer.seekToEnd();

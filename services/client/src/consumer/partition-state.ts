@@ -3,8 +3,12 @@ import type { ConsumerRecord } from '../consumer-record.ts';
 import type { KafkaError } from '../errors.ts';
 import type { FetchedData } from './fetched-data.ts';
 import type { PartitionActivity } from './partition-activity.ts';
-import { type Mark, PartitionProgress } from './partition-progress.ts';
+import { type Delivery, type Finishing, type Mark, PartitionProgress } from './partition-progress.ts';
 import { ReadReplica } from './read-replica.ts';
+
+export type OpenDelivery<K, V> = Delivery<K, V, PartitionState<K, V>>;
+
+const implicit: Finishing = { mode: 'implicit', onAwaited() {}, onSettled() {} };
 
 /** The fetch session that contains a partition. */
 export interface FetchSession<K, V> {
@@ -54,15 +58,13 @@ export class PartitionState<K, V> {
   fetchEpoch = -1;
   /** When set, the position must be looked up first. */
   reset: ResetPolicy | undefined;
-  /** Whether `reset` comes from `auto.offset.reset`, and depends on the time of the lookup. */
-  #isStarting = false;
   /** The group's committed offset was requested. Nothing is fetched before it arrives. */
   isAwaitingCommitted = false;
   /** The start offset if the group has no committed offset. If undefined, `auto.offset.reset` applies. */
   startWithoutOffset: number | undefined;
   /** While records from `startWithoutOffset` up to this offset are repeated, only a new commit among them applies. */
   repeatedUpTo: number | undefined;
-  readonly progress = new PartitionProgress<K, V>();
+  readonly progress: PartitionProgress<K, V, PartitionState<K, V>>;
   /** The last committed offset that is known; -1 when there is none. */
   committed = -1;
   committedMetadata: string | undefined;
@@ -89,7 +91,13 @@ export class PartitionState<K, V> {
   /** Undefined once the partition has been revoked. */
   #activity: PartitionActivity<PartitionState<K, V>> | undefined;
 
-  constructor(topic: string, partition: number, activity?: PartitionActivity<PartitionState<K, V>>) {
+  constructor(
+    topic: string,
+    partition: number,
+    activity?: PartitionActivity<PartitionState<K, V>>,
+    finishing = implicit,
+  ) {
+    this.progress = new PartitionProgress(this, finishing);
     this.topic = topic;
     this.partition = partition;
     this.#activity = activity;
@@ -114,16 +122,6 @@ export class PartitionState<K, V> {
   /** The leader epoch at the position; -1 if unknown. */
   get positionEpoch(): number {
     return this.decoded[0]?.leaderEpoch ?? this.readEpoch;
-  }
-
-  /** The position as the application sees it, which precedes the records that wait in a loop or a run. */
-  get next(): Mark {
-    return this.progress.next({ offset: BigInt(this.position), leaderEpoch: this.positionEpoch });
-  }
-
-  /** Equal to `next`, unless an earlier record is not acknowledged. */
-  get committable(): Mark {
-    return this.progress.committable({ offset: BigInt(this.position), leaderEpoch: this.positionEpoch });
   }
 
   /** Whether the position has moved over offsets that hold no record for the application. */
@@ -151,7 +149,7 @@ export class PartitionState<K, V> {
   lag(isolationLevel: number): bigint | undefined {
     const end = isolationLevel === 1 ? this.lastStableOffset : this.highWatermark;
     if (end < 0 || !this.hasPosition) return undefined;
-    return BigInt(Math.max(0, end - Number(this.next.offset)));
+    return BigInt(Math.max(0, end - Number(this.progress.next.offset)));
   }
 
   /** Records up to `offset` were decoded or skipped. */
@@ -159,14 +157,12 @@ export class PartitionState<K, V> {
     if (offset <= this.readOffset) return;
     this.readOffset = offset;
     this.readEpoch = leaderEpoch;
-    this.#activity?.moved.add(this);
   }
 
   /** Called when the application has become responsible for committing the offsets before `offset`. */
   onTaken(offset: number): void {
     this.skippedFrom = Math.max(this.skippedFrom, offset);
     this.isTouched = true;
-    this.#activity?.moved.add(this);
   }
 
   /** Takes back records that left the buffer but did not reach the application. The position returns to the first. */
@@ -175,7 +171,6 @@ export class PartitionState<K, V> {
     if (records.length === 0) return;
     this.decoded = [...records, ...this.decoded].sort((a, b) => Number(a.offset - b.offset));
     this.#activity?.readable.add(this);
-    this.#activity?.moved.add(this);
   }
 
   /**
@@ -206,11 +201,9 @@ export class PartitionState<K, V> {
     this.fetchOffset = offset;
     this.fetchEpoch = leaderEpoch;
     this.skippedFrom = Math.max(this.skippedFrom, offset);
-    const { progress } = this;
-    // These records are delivered again. The earlier ones may still be in a queue of the application.
-    progress.unacknowledged?.removeBetween(offset);
-    if (offset < (progress.processed?.offset ?? -1)) progress.advance({ offset: BigInt(offset), leaderEpoch });
-    if (offset <= (progress.passed ?? -1)) progress.passed = undefined;
+    this.progress.lastReceived = -1n;
+    this.progress.forgetFrom(BigInt(offset));
+    if (offset < (this.#activity?.pinned.get(this)?.offset ?? -1)) this.#activity?.pinned.delete(this);
   }
 
   /** Continues from the group's committed offset, or from this one if there is none. */
@@ -240,8 +233,7 @@ export class PartitionState<K, V> {
   }
 
   /** Continues from the position that the policy determines, once it was looked up. */
-  resetTo(policy: ResetPolicy, isStarting = true): void {
-    this.#isStarting = isStarting && policy.kind !== 'earliest';
+  resetTo(policy: ResetPolicy): void {
     this.#forget();
     this.isAwaitingCommitted = false;
     this.reset = policy;
@@ -249,16 +241,9 @@ export class PartitionState<K, V> {
     this.source = 'application';
   }
 
-  /** A start position is committed even without records, because the next reader would look up a later one. */
-  onLookedUp(offset: number): void {
-    this.seek(offset);
-    if (this.#isStarting) this.progress.advance({ offset: BigInt(offset), leaderEpoch: -1 });
-  }
-
-  /** Discards the processed, committed and end offsets of a topic that no longer exists. */
+  /** Discards the committed and end offsets of a topic that no longer exists. */
   forgetProgress(): void {
-    this.progress.processed = undefined;
-    this.progress.passed = undefined;
+    this.#activity?.pinned.delete(this);
     this.committed = -1;
     this.skippedFrom = -1;
     this.highWatermark = -1;
@@ -274,7 +259,6 @@ export class PartitionState<K, V> {
   #forget(): void {
     this.generation++;
     this.decoded = [];
-    this.#activity?.moved.add(this);
     this.#forgetFetched();
   }
 

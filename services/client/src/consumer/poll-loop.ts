@@ -9,15 +9,12 @@ import type { AssignedPartitions } from './assigned-partitions.ts';
 import type { BufferedRecords, TakeLimits } from './buffered-records.ts';
 import type { Fetcher } from './fetcher.ts';
 import type { ConsumerGroup } from './groups/consumer-group.ts';
-import type { OpenRecords } from './open-records.ts';
+import type { OpenDelivery } from './partition-state.ts';
 
 /** How long an iteration waits in one poll. It determines only how often an idle loop runs. */
 export const iterationPollMs = 60_000;
-/**
- * The interval at which a runner that has enough records checks for a pending rebalance or commit. Events wake it
- * earlier.
- */
-export const busyPollMs = 1_000;
+/** The interval at which a poll checks whether the rebalance listener has returned. Events wake it earlier. */
+const busyPollMs = 1_000;
 
 export interface PollLoopParts<K, V> {
   readonly cluster: Cluster;
@@ -27,7 +24,7 @@ export interface PollLoopParts<K, V> {
   readonly partitions: AssignedPartitions<K, V>;
   readonly buffered: BufferedRecords<K, V>;
   readonly fetcher: Fetcher<K, V>;
-  readonly acknowledgements: Acknowledgements | undefined;
+  readonly acknowledgements: Acknowledgements;
   /** Throws when the consumer is closed. */
   readonly checkOpen: () => void;
 }
@@ -43,8 +40,6 @@ export interface PollRequest extends TakeLimits {
 
 /** Waits for records, for the consumer's group and for wakeups. Only one poll can run at a time. */
 export class PollLoop<K, V> {
-  /** A consumer that only looks positions up commits none. */
-  hasPolled = false;
   readonly #parts: PollLoopParts<K, V>;
   readonly #share: EventLoopShare;
   #isPolling = false;
@@ -88,9 +83,9 @@ export class PollLoop<K, V> {
   }
 
   /** Also adds the records to `held`, where the next read finds them even if the caller never continues. */
-  async poll(request: PollRequest, held?: OpenRecords<K, V>[]): Promise<OpenRecords<K, V>[]> {
+  async poll(request: PollRequest, held?: OpenDelivery<K, V>[]): Promise<OpenDelivery<K, V>[]> {
     const { signal, isEnough, budget } = request;
-    const { cluster, name, buffered, partitions, acknowledgements } = this.#parts;
+    const { cluster, name, buffered, acknowledgements } = this.#parts;
     const group = this.#enter(request.isContinued ?? false);
     try {
       const beganMs = cluster.nowMs();
@@ -101,12 +96,10 @@ export class PollLoop<K, V> {
         // While the rebalance listener is running, the poll waits for it regardless of its own timeout.
         if (!group?.isBusy) {
           this.#checkBeforeRead(signal);
-          const checkMs = acknowledgements?.check(() => buffered.hasRecords()) ?? deadlineMs;
+          const checkMs = acknowledgements.check(() => buffered.hasRecords());
           const mayRead = group?.mayRead() ?? true;
           const records = mayRead ? this.#collect(request) : [];
-          // The position may have passed transaction markers, which the next automatic commit must include.
-          if (records.length === 0) partitions.markSkipped();
-          else held?.push(...records);
+          held?.push(...records);
           const isIdle = records.length === 0 && !isEnough?.();
           const commitCheckMs = (isIdle ? group?.commitIfDue() : undefined) ?? Number.POSITIVE_INFINITY;
           // The commit may be all that the caller was waiting for.
@@ -139,8 +132,7 @@ export class PollLoop<K, V> {
       throw new IllegalStateError('no partition is assigned and nothing is subscribed to');
     }
     this.#isPolling = true;
-    this.hasPolled = true;
-    partitions.markProcessed();
+    partitions.activity.pinned.clear();
     group?.enterPoll();
     return group;
   }
@@ -172,8 +164,8 @@ export class PollLoop<K, V> {
     await this.poll({ timeoutMs: iterationPollMs, max: 0, signal: undefined, isEnough: () => !group.needsPoll });
   }
 
-  #collect(limits: TakeLimits): OpenRecords<K, V>[] {
-    const room = this.#parts.acknowledgements?.room ?? limits.max;
+  #collect(limits: TakeLimits): OpenDelivery<K, V>[] {
+    const { room } = this.#parts.acknowledgements;
     try {
       return this.#parts.buffered.take(room < limits.max ? { ...limits, max: room } : limits);
     } finally {

@@ -56,7 +56,7 @@ export class PositionLookup<K, V> {
         parts.map((part) => part.state),
         policy,
       );
-      for (const [i, part] of parts.entries()) if (isCurrent(part)) part.state.onLookedUp(offsets[i] as number);
+      for (const [i, part] of parts.entries()) if (isCurrent(part)) part.state.seek(offsets[i] as number);
     } catch (cause) {
       const error = errorFromRpc(cause);
       if (!this.#events.isClosed()) this.#cluster.logger.debug({ err: error }, 'could not look up positions');

@@ -17,8 +17,12 @@ export class ConsumerRecord implements Record {
   readonly leaderEpoch: number;
   /** A private field is hidden from the application, and costs much less than an entry in a `WeakMap`. */
   #original: Content | undefined;
-  /** Identifies the delivery if the consumer needs acknowledgements. */
-  #ticket: object | undefined;
+  /** The application may change the public fields. */
+  readonly #offset: bigint;
+  readonly #leaderEpoch: number;
+  /** The delivery with which the application has received the record. */
+  #delivery: object | undefined;
+  #isAcknowledged = false;
 
   /** Returns the bytes that were kept before the record was deserialized. */
   static originalOf(record: object): Content | undefined {
@@ -29,12 +33,38 @@ export class ConsumerRecord implements Record {
     if (#original in record) record.#original = original;
   }
 
-  static ticketOf(record: object): object | undefined {
-    return #ticket in record ? record.#ticket : undefined;
+  static markOf(record: object): { readonly offset: bigint; readonly leaderEpoch: number } {
+    const read = record as ConsumerRecord;
+    return { offset: read.#offset, leaderEpoch: read.#leaderEpoch };
   }
 
-  static setTicket(record: object, ticket: object | undefined): void {
-    if (#ticket in record) record.#ticket = ticket;
+  static deliveryOf(record: object): object | undefined {
+    return #delivery in record ? record.#delivery : undefined;
+  }
+
+  static setDelivery(record: object, delivery: object): void {
+    (record as ConsumerRecord).#delivery = delivery;
+    (record as ConsumerRecord).#isAcknowledged = false;
+  }
+
+  /** Returns whether the record was marked before. */
+  static markAcknowledged(record: object): boolean {
+    const wasAcknowledged = (record as ConsumerRecord).#isAcknowledged;
+    (record as ConsumerRecord).#isAcknowledged = true;
+    return wasAcknowledged;
+  }
+
+  /** Returns a record without content that the consumer takes for this one. */
+  static blankOf(record: object): object {
+    const read = record as ConsumerRecord;
+    const content = { offset: Number(read.#offset), timestampMs: 0, key: null, value: null, headers: [] };
+    const blank = new ConsumerRecord(read, content, {
+      timestampType: 'CreateTime',
+      partitionLeaderEpoch: read.#leaderEpoch,
+    });
+    blank.#delivery = read.#delivery;
+    blank.#original = read.#original;
+    return blank;
   }
 
   constructor(
@@ -51,6 +81,8 @@ export class ConsumerRecord implements Record {
     this.value = content.value as Buffer | null;
     this.headers = content.headers as readonly ConsumedHeader[];
     this.leaderEpoch = header.partitionLeaderEpoch;
+    this.#offset = this.offset;
+    this.#leaderEpoch = this.leaderEpoch;
   }
 
   /** For `JSON.stringify`, which supports neither `bigint` nor bytes. */

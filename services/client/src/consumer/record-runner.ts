@@ -1,111 +1,34 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { backoffMs, sleep } from '@naru/runtime';
+import { backoffMs, formatMs, sleep } from '@naru/runtime';
 import { captureContext } from '../async-context.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { type ConsumerRecord, RecordDeserializationError } from '../consumer-record.ts';
-import { KafkaError } from '../errors.ts';
-import type { Producer } from '../producer/producer.ts';
-import type { Transaction } from '../producer/transactions/transaction.ts';
+import { type KafkaError, UnrecoverableError } from '../errors.ts';
+import { PostponeError } from '../postpone-error.ts';
 import { EventLoopShare } from '../rules/event-loop-share.ts';
-import type { ObservableResults } from '../rules/observable-results.ts';
+import type { Lifetime } from '../rules/lifetime.ts';
+import { ReturnedGeneratorError, returnedWork } from '../rules/returned-work.ts';
 import { partitionKey } from '../topic-partition.ts';
+import { nameOf } from './acknowledgements.ts';
+import type { TakeLimits } from './buffered-records.ts';
 import type { DeliveryGate } from './delivery-gate.ts';
-import { orderingKey } from './deserialization.ts';
 import { until } from './groups/processed-commits.ts';
-import { OpenRecords } from './open-records.ts';
-import type { PartitionState } from './partition-state.ts';
-
-/** How `run` retries a record whose handler failed. */
-export interface RetryOptions {
-  /** Maximum number of attempts, the first one included; default: 1. */
-  readonly attempts?: number | undefined;
-  /**
-   * The backoff in milliseconds before the second attempt, which doubles with each attempt. Default:
-   * `retry.backoff.ms`, up to `retry.backoff.max.ms`.
-   */
-  readonly backoffMs?: number | undefined;
-}
-
-/** Receives a record whose handler failed. The record counts as processed when the promise resolves. */
-export type DeadLetterFunction<K, V> = (record: ConsumerRecord<K, V>, error: unknown) => Promise<unknown>;
-
-/** Writes a record whose handler failed to a topic. `signal` ends the wait for a topic that is not available. */
-export type DeadLetterWriter<K, V> = (
-  record: ConsumerRecord<K, V>,
-  error: unknown,
-  signal: AbortSignal,
-) => Promise<unknown>;
-
-/** Options of `run`. */
-export interface RunOptions<K, V> {
-  /** Maximum number of handlers that run at the same time; default: 1. */
-  readonly concurrency?: number | undefined;
-  /**
-   * Determines whether the records of a partition (default) or the records of a key are handled sequentially. All
-   * records without a key count as one key.
-   */
-  readonly orderBy?: 'partition' | 'key' | undefined;
-  /** Retries of a failed handler; default: none. */
-  readonly retry?: RetryOptions | undefined;
-  /**
-   * The topic or function that receives a record after all attempts have failed. Without it, `run` throws the handler's
-   * error, and the next consumer of the partition reads the record again.
-   */
-  readonly deadLetter?: string | DeadLetterFunction<K, V> | null | undefined;
-  /**
-   * Aborting ends `run`, which waits for the running handlers, commits the offsets of processed records and resolves.
-   */
-  readonly signal?: AbortSignal | undefined;
-}
-
-/**
- * Options of `run` for exactly-once processing. The records that a handler sends through its transaction are committed
- * together with the offset of the input record.
- */
-export interface ExactlyOnceOptions<PK, PV>
-  extends Pick<RunOptions<never, never>, 'concurrency' | 'orderBy' | 'signal'> {
-  /** The producer that writes the output. It requires a `transactional.id` that no other running producer uses. */
-  readonly exactlyOnce: Producer<PK, PV>;
-  /** Retries of a transaction in which a handler has failed; default: none. */
-  readonly retry?: RetryOptions | undefined;
-}
-
-/** Passed to a handler together with the record. */
-export interface HandlerContext {
-  /** Number of this attempt, starting with 1. */
-  readonly attempt: number;
-  /**
-   * Aborts when the partition is revoked, or when a worker's job loses its lock, times out or outlasts `close`. From
-   * then on, another member may also process the record.
-   */
-  readonly signal: AbortSignal;
-}
-
-/** Passed to a handler of `run` with `exactlyOnce`. */
-export interface TransactionalContext<PK, PV> extends HandlerContext {
-  /** The transaction for the output. Sends need not be awaited, because the commit waits for them. */
-  readonly transaction: Transaction<PK, PV>;
-}
-
-/** Processes one record of a transaction. If it throws, the transaction is aborted. */
-export type TransactionalHandler<K, V, PK = unknown, PV = unknown> = (
-  record: ConsumerRecord<K, V>,
-  context: TransactionalContext<PK, PV>,
-) => unknown;
-
-/** Processes one record, which counts as processed when the promise resolves. */
-export type RecordHandler<K, V> = (record: ConsumerRecord<K, V>, context: HandlerContext) => unknown;
+import type { OpenDelivery, PartitionState } from './partition-state.ts';
+import { ConsumerRecord as ReadRecord } from './read-record.ts';
+import { type Lane, RecordLanes } from './record-lanes.ts';
+import type { DeadLetterWriter, RecordHandler, RunOptions } from './run-options.ts';
 
 export interface RunnerParts<K, V> {
-  /** Passes up to `max` records to `add`. Returns early without records when `isEnough` returns true. */
-  readonly poll: (max: number, isEnough: () => boolean, signal: AbortSignal) => Promise<unknown>;
+  /** Passes records to `add`, within limits that change while it waits. Returns early when the signal aborts. */
+  readonly poll: (limits: Pick<TakeLimits, 'max' | 'maxOf'>, signal: AbortSignal) => Promise<unknown>;
   readonly gate: DeliveryGate<K, V>;
-  readonly results: ObservableResults;
   readonly wakePoll: () => void;
-  /** Closing the consumer ends the run normally. */
-  readonly isClosed: () => boolean;
+  /** That of the consumer. Closing it ends the run normally. */
+  readonly lifetime: Lifetime;
+  /** In a transaction, every failure ends the runner, and the transaction is repeated as a whole. */
+  readonly isTransactional?: boolean;
   readonly deadLetter?: DeadLetterWriter<K, V> | null | undefined;
-  /** Returns a function that undoes a handler's changes to the record. Required for retries and dead letters. */
+  /** Returns a function that undoes a handler's changes to the record. Without it, the record is fetched again. */
   readonly preserve?: ((record: ConsumerRecord<K, V>) => () => Promise<ConsumerRecord<K, V>>) | undefined;
 }
 
@@ -116,6 +39,8 @@ export interface RunnerParts<K, V> {
 const waitingPerHandler = 16;
 /** A poll costs more than a quick handler, so it waits until this many places are free. */
 const refillMin = 12;
+/** A handler that holds up other records for this long is named in the consumer's health. */
+const stuckMs = 10_000;
 
 /**
  * How long `close` and `unsubscribe` wait for the handler that has called them. If that handler awaits the call, each
@@ -124,7 +49,7 @@ const refillMin = 12;
 export const callingHandlerMs = 1_000;
 
 /** The record whose handler has made the current call. */
-const callingRecord = new AsyncLocalStorage<OpenRecords<unknown, unknown>>();
+const callingRecord = new AsyncLocalStorage<object>();
 
 /** The handlers of one partition. */
 interface PartitionWork {
@@ -134,11 +59,12 @@ interface PartitionWork {
   stopped: AbortController;
 }
 
-/** Records that must be handled sequentially. A lane exists while it is ready or its handler is running. */
-interface Lane<K, V> {
-  readonly partition: string;
-  readonly key: string;
-  waiting: OpenRecords<K, V>[];
+/** What a record keeps from one attempt to the next. */
+interface Attempts<K, V> {
+  failedCount: number;
+  readonly restore: (() => Promise<ConsumerRecord<K, V>>) | undefined;
+  /** The error with which the record was returned as bytes. Any other comes from its restoration. */
+  readonly firstError: unknown;
 }
 
 /** Runs several handlers concurrently and preserves the order within a partition or key. */
@@ -147,20 +73,17 @@ export class RecordRunner<K, V> {
   readonly #options: RunOptions<K, V>;
   readonly #handler: RecordHandler<K, V>;
   readonly #parts: RunnerParts<K, V>;
+  readonly #lifetime: Lifetime;
   readonly #partitions = new Map<PartitionState<K, V>, PartitionWork>();
-  /** By the name of the partition, because a handler can outlive an assignment, and then by key. */
-  readonly #lanes = new Map<string, Map<string, Lane<K, V>>>();
-  readonly #ready: Lane<K, V>[] = [];
+  readonly #lanes: RecordLanes<K, V>;
   readonly #concurrency: number;
-  readonly #stop = new AbortController();
-  /** The failed attempts of records that were put back between two attempts. */
-  readonly #failedAttempts = new WeakMap<object, number>();
+  readonly #attempts = new WeakMap<object, Attempts<K, V>>();
   readonly #inContext = captureContext();
   readonly #share: EventLoopShare;
-  readonly #running = new Set<OpenRecords<K, V>>();
+  readonly #running = new Set<OpenDelivery<K, V>>();
   /** Called when a handler has ended. */
   readonly #watchers: (() => void)[] = [];
-  #waitingCount = 0;
+  #isFull = false;
   #isYielding = false;
   #failure: { readonly error: unknown } | undefined;
 
@@ -169,6 +92,8 @@ export class RecordRunner<K, V> {
     this.#options = options;
     this.#handler = handler;
     this.#parts = parts;
+    this.#lifetime = parts.lifetime.child();
+    this.#lanes = new RecordLanes(options.orderBy === 'key');
     this.#concurrency = options.concurrency ?? 1;
     this.#share = EventLoopShare.of(cluster.runtime);
   }
@@ -179,14 +104,20 @@ export class RecordRunner<K, V> {
    */
   async run(): Promise<void> {
     const { signal } = this.#options;
-    const onAbort = (): void => this.#stop.abort(signal?.reason);
-    signal?.addEventListener('abort', onAbort, { once: true });
-    if (signal?.aborted) onAbort();
+    const lifetime = this.#lifetime;
+    const close = (): void => lifetime.close();
+    signal?.addEventListener('abort', close, { once: true });
+    if (signal?.aborted) close();
     try {
-      await this.#dispatch();
+      while (lifetime.phase === 'open') {
+        await this.#parts.poll(this, lifetime.closing);
+        this.#start();
+      }
+    } catch (error) {
+      if (lifetime.phase === 'open' && this.#parts.lifetime.phase === 'open') throw error;
     } finally {
-      signal?.removeEventListener('abort', onAbort);
-      this.#stop.abort();
+      signal?.removeEventListener('abort', close);
+      close();
       await this.#until(() => this.#running.size === 0);
     }
     if (this.#failure !== undefined) throw this.#failure.error;
@@ -194,23 +125,43 @@ export class RecordRunner<K, V> {
 
   /** Whether all polled records are processed. */
   get isDone(): boolean {
-    return this.#waitingCount + this.#running.size === 0;
+    return this.#lanes.waitingCount + this.#running.size === 0;
   }
 
-  get #room(): number {
-    return Math.max(0, this.#concurrency * waitingPerHandler - this.#waitingCount - this.#running.size);
+  /** The number of records that a poll may add. Records behind a busy lane must not leave a handler idle. */
+  get max(): number {
+    const idleCount = this.#concurrency - this.#running.size;
+    const room = this.#concurrency * waitingPerHandler - this.#lanes.waitingCount - this.#running.size;
+    if (room >= refillMin) return room;
+    return this.#lanes.ready.length === 0 ? idleCount * waitingPerHandler : 0;
   }
 
-  get #isEnding(): boolean {
-    return this.#failure !== undefined || this.#stop.signal.aborted;
+  /** The same for one partition, which needs records only for the handlers that its order permits. */
+  readonly maxOf: NonNullable<TakeLimits['maxOf']> = ({ progress }) => {
+    const room = (this.#options.orderBy === 'key' ? this.#concurrency : 1) * waitingPerHandler - progress.open.size;
+    return room >= refillMin ? room : 0;
+  };
+
+  /** Describes a record that holds up others. */
+  get reason(): string | undefined {
+    for (const { current, failure, sinceMs, waiting } of this.#lanes.all()) {
+      const runningMs = this.#cluster.nowMs() - sinceMs;
+      if (current === undefined) continue;
+      if (failure !== undefined) return `${nameOf(current)} is retried after: ${failure}`;
+      if (runningMs >= stuckMs && waiting.length > 0)
+        return `the handler of ${nameOf(current)} has run for ${formatMs(runningMs)}, and later records wait for it`;
+    }
+    return undefined;
   }
 
   /** Queues polled records. Their handlers start when the poll has returned. */
-  add(polled: readonly OpenRecords<K, V>[]): void {
+  add(polled: readonly OpenDelivery<K, V>[]): void {
     for (const records of polled) {
-      const { state } = records;
+      const { progress } = records;
+      const { name } = this.#workOf(progress.state);
       // All records are open before a key's `toJSON` can run.
-      for (const open of records.removeWaiting().map((record) => new OpenRecords(state, [record]))) this.#enqueue(open);
+      for (const open of records.removeWaiting().map((record) => progress.deliver([record])))
+        this.#lanes.add(name, open);
     }
   }
 
@@ -219,12 +170,12 @@ export class RecordRunner<K, V> {
    * them and is still running. The gate is already closed, so no further handler starts.
    */
   async drain(states: readonly PartitionState<K, V>[]): Promise<boolean> {
-    const caller = callingRecord.getStore() as OpenRecords<K, V>;
+    const caller = callingRecord.getStore() as OpenDelivery<K, V>;
     const callerDeadlineMs = this.#cluster.nowMs() + callingHandlerMs;
     for (const state of states) this.#partitions.get(state)?.stopped.abort();
     const leaving = new Set(states);
-    for (const open of [...this.#running].filter(({ state }) => leaving.has(state))) {
-      const ended = this.#until(() => !this.#running.has(open) || !this.#partitions.has(open.state));
+    for (const open of [...this.#running].filter(({ progress }) => leaving.has(progress.state))) {
+      const ended = this.#until(() => !this.#running.has(open) || !this.#partitions.has(open.progress.state));
       await (open === caller ? until(this.#cluster, ended, callerDeadlineMs) : ended);
     }
     return !this.#running.has(caller);
@@ -247,26 +198,7 @@ export class RecordRunner<K, V> {
     this.#notify();
   }
 
-  async #dispatch(): Promise<void> {
-    for (let wasFull = false; !this.#isEnding; ) {
-      // After a wait that has timed out, even the last few places are used.
-      const max: number = wasFull || this.#room >= refillMin ? this.#room : 0;
-      wasFull = max === 0;
-      try {
-        await this.#parts.poll(max, () => this.#isEnding || (max === 0 && this.#room >= refillMin), this.#stop.signal);
-      } catch (error) {
-        if (this.#stop.signal.aborted || this.#parts.isClosed()) return;
-        // The records that precede the error of a partition are handled first.
-        const isOfPartition = error instanceof KafkaError && error.partition !== undefined;
-        if (isOfPartition) await this.#until(() => this.#running.size === 0 && !this.#isYielding);
-        throw error;
-      }
-      this.#start();
-    }
-  }
-
-  #enqueue(open: OpenRecords<K, V>): void {
-    const { state } = open;
+  #workOf(state: PartitionState<K, V>): PartitionWork {
     let work = this.#partitions.get(state);
     if (work === undefined) {
       const name = partitionKey(state.topic, state.partition);
@@ -274,148 +206,168 @@ export class RecordRunner<K, V> {
       this.#partitions.set(state, work);
     }
     if (work.stopped.signal.aborted) work.stopped = new AbortController();
-    const key = this.#options.orderBy === 'key' ? keyText(open.waiting && orderingKey(open.waiting)) : '';
-    const lanes = this.#lanes.get(work.name) ?? new Map<string, Lane<K, V>>();
-    let lane = lanes.get(key);
-    if (lane === undefined) {
-      lane = { partition: work.name, key, waiting: [] };
-      this.#lanes.set(work.name, lanes.set(key, lane));
-      this.#ready.push(lane);
-    }
-    lane.waiting.push(open);
-    this.#waitingCount++;
+    return work;
   }
 
-  #start(hasYielded = false): void {
-    for (
-      let mayYield = !hasYielded;
-      this.#running.size < this.#concurrency && this.#ready.length > 0;
-      mayYield = true
-    ) {
-      if (this.#isEnding || this.#isYielding) return;
-      const turn = mayYield ? this.#share.turnIfDue() : undefined;
-      if (turn !== undefined) return void this.#startAfter(turn);
-      const lane = this.#ready.shift() as Lane<K, V>;
-      const open = lane.waiting[0];
-      if (open !== undefined && this.#admits(open)) void this.#work(open, lane);
-      else this.#continue(lane);
+  /** Starts handlers, and wakes the poll if it can add records. `freed` has just lost one. */
+  #start(freed?: PartitionState<K, V>, hasYielded = false): void {
+    const { ready } = this.#lanes;
+    for (let mayYield = !hasYielded; this.#running.size < this.#concurrency && ready.length > 0; mayYield = true) {
+      if (this.#lifetime.phase !== 'open' || this.#isYielding) break;
+      const nowMs = this.#cluster.nowMs();
+      const turn = mayYield ? this.#share.turnIfDue(nowMs) : undefined;
+      if (turn === undefined) this.#startFirst(ready.shift() as Lane<K, V>, nowMs);
+      else void this.#startAfter(turn);
     }
+    const wasFull = this.#isFull;
+    this.#isFull = this.max === 0;
+    if (!this.#isFull && (wasFull || (freed !== undefined && this.maxOf(freed) > 0))) this.#parts.wakePoll();
   }
 
   async #startAfter(turn: Promise<void>): Promise<void> {
     this.#isYielding = true;
     await turn;
     this.#isYielding = false;
-    this.#start(true);
-    this.#notify();
+    this.#start(undefined, true);
   }
 
-  #admits(open: OpenRecords<K, V>): boolean {
-    if (open.stage !== 'closed' && this.#parts.gate.admits(open.state)) return true;
-    this.#removeClosed(open.state);
-    return false;
-  }
-
-  /** Frees the places of the records that were put back or discarded. */
-  #removeClosed({ topic, partition }: PartitionState<K, V>): void {
-    for (const lane of this.#lanes.get(partitionKey(topic, partition))?.values() ?? []) {
-      this.#waitingCount -= lane.waiting.length;
-      lane.waiting = lane.waiting.filter((open) => open.stage !== 'closed');
-      this.#waitingCount += lane.waiting.length;
+  #startFirst(lane: Lane<K, V>, nowMs: number): void {
+    const open = lane.waiting[0];
+    if (open !== undefined && open.stage !== 'closed' && this.#parts.gate.admits(open.progress.state)) {
+      this.#lanes.take(lane, nowMs);
+      void this.#work(open, lane);
+      return;
     }
+    if (open !== undefined) this.#removeClosed(open.progress.state);
+    this.#lanes.endTurn(lane);
+  }
+
+  #removeClosed(state: PartitionState<K, V>): void {
+    this.#lanes.removeClosed(state);
     this.#parts.wakePoll();
   }
 
-  /** Called at the end of the lane's turn. A lane that has more records is queued again. */
-  #continue(lane: Lane<K, V>): void {
-    if (lane.waiting.length > 0) return void this.#ready.push(lane);
-    const lanes = this.#lanes.get(lane.partition);
-    lanes?.delete(lane.key);
-    if (lanes?.size === 0) this.#lanes.delete(lane.partition);
-  }
-
-  async #work(open: OpenRecords<K, V>, lane: Lane<K, V>): Promise<void> {
-    const work = this.#partitions.get(open.state) as PartitionWork;
-    lane.waiting.shift();
-    this.#waitingCount--;
+  async #work(open: OpenDelivery<K, V>, lane: Lane<K, V>): Promise<void> {
+    const { state } = open.progress;
+    const work = this.#partitions.get(state) as PartitionWork;
+    const { signal } = work.lost;
+    const stopped = work.stopped.signal;
     this.#running.add(open);
+    const record = open.take('running');
+    let attempts = this.#attempts.get(record);
+    let pauseMs: number | undefined;
     try {
+      attempts ??= { failedCount: 0, restore: this.#parts.preserve?.(record), firstError: record.error };
+      // A deserializer that fails during the restoration fails the next attempt.
+      if (record.error !== attempts.firstError && record.error instanceof RecordDeserializationError)
+        throw record.error;
+      const context = { attempt: attempts.failedCount + 1, signal };
+      const result = await this.#inContext(() => callingRecord.run(open, this.#handler, record, context));
+      if (result !== undefined) await this.#returnedWork(open, result, 'the handler of run', signal);
       // A handler may have returned only because its signal has aborted.
-      if ((await this.#handle(open, work)) && !work.lost.signal.aborted) open.finish();
+      if (!signal.aborted) open.finish();
     } catch (error) {
-      // If the partition was revoked, the revocation is the reason why the handler failed.
-      if (!work.lost.signal.aborted) this.#failure ??= { error };
+      const failed = { open, lane, record, attempts: attempts as Attempts<K, V>, signal, stopped };
+      pauseMs = await this.#onFailure(error, failed).catch((fatal: unknown) => this.#fail(fatal, signal));
     }
     this.#running.delete(open);
-    this.#continue(lane);
-    this.#start();
+    if (pauseMs === undefined || pauseMs === 0) this.#lanes.endTurn(lane, pauseMs === 0);
+    else void this.#endTurnAfter(lane, pauseMs, stopped);
+    this.#start(state);
     this.#notify();
-    if (this.#isEnding || this.#room >= refillMin) this.#parts.wakePoll();
   }
 
-  /** Returns true when the record is processed, false when the run ended or the partition was steered first. */
-  async #handle(open: OpenRecords<K, V>, work: PartitionWork): Promise<boolean> {
-    let record = open.take('running');
-    const restore = this.#parts.preserve?.(record);
-    const firstError = record.error;
-    // A deserializer that fails during the restoration fails the next attempt.
-    const checked = (restored: ConsumerRecord<K, V>): ConsumerRecord<K, V> => {
-      if (restored.error !== firstError && restored.error instanceof RecordDeserializationError) throw restored.error;
-      return restored;
-    };
-    const stopped = work.stopped.signal;
-    const { signal } = work.lost;
-    for (let attempt = 1 + (this.#failedAttempts.get(record) ?? 0); ; attempt++) {
-      try {
-        const call = (): unknown => callingRecord.run(open, this.#handler, checked(record), { attempt, signal });
-        this.#parts.results.check(await this.#inContext(call), 'the handler of run');
-        return true;
-      } catch (error) {
-        const isLast = attempt >= (this.#options.retry?.attempts ?? 1);
-        if (signal.aborted || restore === undefined || (isLast && !this.#parts.deadLetter)) throw error;
-        record = await restore();
-        if (isLast) {
-          if (!(await this.#writeDeadLetter(record, error, work))) return this.#putBack(open, checked(await restore()));
-          open.needsNoAcknowledgement();
-          return true;
-        }
-        this.#cluster.logger.warn({ err: error, ...placeOf(record), attempt }, 'handler failed, retrying');
-        const firstMs = this.#options.retry?.backoffMs;
-        const pauseMs = firstMs === undefined ? this.#cluster.retryPauseMs(attempt) : backoffMs(attempt - 1, firstMs);
-        const ended = AbortSignal.any([stopped, this.#stop.signal]);
-        await sleep(this.#cluster.runtime.timers, pauseMs, ended).catch(() => undefined);
-        this.#failedAttempts.set(record, attempt);
-        if (this.#stop.signal.aborted) return false;
-        if (!this.#admits(open)) return this.#putBack(open, checked(record));
-      }
+  #returnedWork(
+    open: OpenDelivery<K, V>,
+    result: unknown,
+    subject: string,
+    signal: AbortSignal,
+  ): Promise<void> | undefined {
+    return this.#inContext(() => callingRecord.run(open, returnedWork, result, subject, signal));
+  }
+
+  /** If the partition was revoked, the revocation is the reason why the handler failed. */
+  #fail(error: unknown, lost: AbortSignal): undefined {
+    if (lost.aborted) return;
+    this.#failure ??= { error };
+    this.#lifetime.close();
+  }
+
+  /** Returns the pause before the next attempt, if there is one. Throws the error that ends the run. */
+  async #onFailure(error: unknown, failed: Failed<K, V>): Promise<number | undefined> {
+    const { open, lane, attempts, signal, stopped } = failed;
+    const { deadLetter, isTransactional } = this.#parts;
+    const { attempts: attemptsMax = 1, backoffMs: firstMs } = this.#options.retry ?? {};
+    if (signal.aborted || isTransactional || error instanceof ReturnedGeneratorError) throw error;
+    const { topic, partition } = open.progress.state;
+    const attempt = attempts.failedCount + 1;
+    const isLast = attempt >= attemptsMax || error instanceof UnrecoverableError;
+    const fields = { err: error, ...placeOf({ topic, partition, offset: open.offset }), attempt };
+    lane.failure = describeError(error).message;
+    if (error instanceof PostponeError) return this.#again(failed, Math.max(1, error.delayMs));
+    if (isLast && !deadLetter) throw error;
+    const verdict = this.#lifetime.onFailure(isLast);
+    if (verdict === 'release') {
+      this.#cluster.logger.warn(fields, 'handler failed during the shutdown; the record will be read again');
+      return this.#again(failed, 0);
     }
-  }
-
-  #putBack(open: OpenRecords<K, V>, restored: ConsumerRecord<K, V>): false {
-    if (open.stage === 'closed') return false;
-    open.reopen(restored);
-    open.state.putBack();
-    this.#removeClosed(open.state);
-    return false;
-  }
-
-  /** Returns false if the run ends or the partition is revoked first. The record will then be read again. */
-  async #writeDeadLetter(record: ConsumerRecord<K, V>, error: unknown, work: PartitionWork): Promise<boolean> {
-    if (this.#stop.signal.aborted || this.#parts.gate.isClosing) {
-      // The application may have closed what the handler needs, so the error says nothing about the record.
-      const message = 'handler failed during the shutdown; the record will be read again';
-      this.#cluster.logger.warn({ err: error, ...placeOf(record) }, message);
-      return false;
+    if (verdict === 'give-up') {
+      // In KafkaJS, a handler pauses its partition and throws in order to receive the record again later.
+      const mayWrite = !open.progress.state.isPaused || error instanceof UnrecoverableError;
+      return mayWrite && (await this.#writeDeadLetter(error, failed)) ? undefined : this.#again(failed, 0);
     }
-    const ended = AbortSignal.any([work.stopped.signal, work.lost.signal, this.#stop.signal]);
+    attempts.failedCount++;
+    this.#cluster.logger.warn(fields, 'handler failed, retrying');
+    const pauseMs = firstMs === undefined ? this.#cluster.retryPauseMs(attempt) : backoffMs(attempt - 1, firstMs);
+    if (!deadLetter || attemptsMax === Number.POSITIVE_INFINITY) return this.#again(failed, Math.max(1, pauseMs));
+    // The record keeps its handler. In an outage, further records would otherwise use up their attempts too.
+    await this.#sleep(pauseMs, stopped);
+    return this.#again(failed, 0);
+  }
+
+  /** Lets the original record wait at the head of its lane, unless it was discarded or acknowledged. */
+  async #again({ open, lane, record, attempts }: Failed<K, V>, pauseMs: number): Promise<number | undefined> {
+    const restored = await attempts.restore?.();
+    const { progress } = open;
+    if (open.stage === 'closed') return undefined;
+    closeDelivery(record);
+    open.close();
+    if (restored === undefined) {
+      progress.state.repeatFrom(open);
+      this.#removeClosed(progress.state);
+    } else {
+      this.#attempts.set(restored, attempts);
+      this.#lanes.putFirst(lane, progress.deliver([restored]));
+    }
+    return pauseMs;
+  }
+
+  async #endTurnAfter(lane: Lane<K, V>, pauseMs: number, stopped: AbortSignal): Promise<void> {
+    await this.#sleep(pauseMs, stopped);
+    this.#lanes.endTurn(lane, true);
+    this.#start();
+  }
+
+  #sleep(delayMs: number, stopped: AbortSignal): Promise<void> {
+    const ended = AbortSignal.any([stopped, this.#lifetime.closing]);
+    return sleep(this.#cluster.runtime.timers, delayMs, ended).catch(() => undefined);
+  }
+
+  /** Returns false if the run ends or the partition is revoked first. */
+  async #writeDeadLetter(error: unknown, { open, record, attempts, signal, stopped }: Failed<K, V>): Promise<boolean> {
+    const ended = AbortSignal.any([stopped, signal, this.#lifetime.closing]);
+    const original = (await attempts.restore?.()) ?? record;
     try {
-      const result = await this.#inContext(() => this.#parts.deadLetter?.(record, error, ended));
-      this.#parts.results.check(result, 'the function deadLetter');
-      return true;
+      const result = await this.#inContext(() => this.#parts.deadLetter?.(original, error, ended));
+      await this.#returnedWork(open, result, 'the function deadLetter', signal);
     } catch (failure) {
       if (ended.aborted && failure === ended.reason) return false;
       throw failure;
     }
+    if (signal.aborted) return false;
+    closeDelivery(record);
+    open.finish();
+    return true;
   }
 
   async #until(isReached: () => boolean): Promise<void> {
@@ -427,16 +379,20 @@ export class RecordRunner<K, V> {
   }
 }
 
-/** Equal keys must have the same text. Different keys may share one, which only lowers the concurrency. */
-function keyText(key: unknown): string {
-  if (key === null || key === undefined) return '';
-  if (key instanceof Uint8Array) return `k${Buffer.from(key).toString('latin1')}`;
-  if (typeof key !== 'object') return `k${String(key)}`;
-  try {
-    return `k${JSON.stringify(key, (_, value: unknown) => (typeof value === 'bigint' ? String(value) : value))}`;
-  } catch {
-    return 'k';
-  }
+/** An attempt whose handler has thrown. */
+interface Failed<K, V> {
+  readonly open: OpenDelivery<K, V>;
+  readonly lane: Lane<K, V>;
+  readonly record: ConsumerRecord<K, V>;
+  readonly attempts: Attempts<K, V>;
+  /** The signals of its `PartitionWork`, as of the start of the attempt. */
+  readonly signal: AbortSignal;
+  readonly stopped: AbortSignal;
+}
+
+/** A record that has a dead letter, or waits again, needs no acknowledgement. */
+function closeDelivery(record: object): void {
+  (ReadRecord.deliveryOf(record) as OpenDelivery<unknown, unknown>).close();
 }
 
 export function placeOf({ topic, partition, offset }: { topic: string; partition: number; offset: bigint }): object {

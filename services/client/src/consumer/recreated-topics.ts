@@ -28,7 +28,7 @@ export function followTopic<K, V>(cluster: Cluster, state: PartitionState<K, V>,
     } else if (state.hasPosition) state.seek(state.position);
     return;
   }
-  const resume = state.next;
+  const resume = state.progress.next;
   state.former = { topicId: formerId, delivered: state.position, resume: state.hasPosition ? resume : undefined };
   parts.drop(state);
   state.forgetProgress();

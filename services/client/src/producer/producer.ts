@@ -1,6 +1,7 @@
 import { abortable } from '../abortable.ts';
 import { captureContext } from '../async-context.ts';
 import { notifier } from '../callbacks.ts';
+import type { ClientSends } from '../client-sends.ts';
 import type { CloseOptions } from '../closing.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { PartitionInfo } from '../cluster/metadata.ts';
@@ -32,6 +33,7 @@ export interface ProducerParts<K, V> {
   readonly keySerializer: Serializer<K> | undefined;
   readonly valueSerializer: Serializer<V> | undefined;
   readonly partitioner: PartitionFunction | undefined;
+  readonly sends?: ClientSends | undefined;
   /** `batch.size` is set, so batches do not grow beyond it. */
   readonly hasBatchSize?: boolean;
   /** `linger.ms` is set, so batches wait even if no further record is expected. */
@@ -65,6 +67,8 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   /** See `StreamSender.unreported`. */
   readonly #unreported = new Set<KafkaError>();
   #closed: Promise<void> | undefined;
+  /** Whether the application has sent records whose results it cannot await. */
+  #hasCallbacks = false;
 
   /** @internal Created by `Client.producer`. */
   constructor(cluster: Cluster, config: ProducerConfig, parts: ProducerParts<K, V>) {
@@ -72,7 +76,11 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
     this.#config = config;
     const nowMs = (): number => cluster.nowMs();
     const message = 'the callback of a send failed, which does not affect its record';
-    const notify: Notify = notifier<KafkaError | null, RecordMetadata | undefined>(cluster.logger, nowMs, message);
+    const callBack = notifier<KafkaError | null, RecordMetadata | undefined>(cluster.logger, nowMs, message);
+    const notify: Notify = (callback, error, metadata) => {
+      if (error !== null) parts.sends?.onFailure(this.#hasCallbacks);
+      callBack(callback, error, metadata);
+    };
     // With acks=0, no response would report that a batch is too large for its topic.
     const mayGrow = !parts.hasBatchSize && config.acks !== '0';
     const grownBytesMax = mayGrow ? Math.min(grownBatchBytesMax, config['max.request.size']) : 0;
@@ -143,8 +151,9 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   /** Sends a record and resolves when it is acknowledged as `acks` requires. `timeoutMs` limits the wait. */
   send(record: ProducerRecord<K, V>, options?: SendOptions): Promise<RecordMetadata>;
   send(record: ProducerRecord<K, V>, how?: SendCallback | SendOptions): boolean | Promise<RecordMetadata> {
-    if (typeof how === 'function') return this.#admission.offer(record, how);
-    return this.#admission.send(record, how);
+    if (typeof how !== 'function') return this.#admission.send(record, how);
+    this.#hasCallbacks = true;
+    return this.#admission.offer(record, how);
   }
 
   /**
@@ -190,6 +199,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
    * of an aborted stream do, is not sent.
    */
   stream(): WritableStream<ProducerRecord<K, V>> {
+    this.#hasCallbacks = true;
     return recordStream({
       ...this.#listSender(),
       held: this.#queues.held,

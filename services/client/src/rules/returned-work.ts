@@ -20,9 +20,8 @@ export function returnedWork(result: unknown, subject: string, signal?: AbortSig
     const fix = "make it an async function, without '*' and 'yield'";
     throw new ReturnedGeneratorError(`${subject} returned a generator, so its work has not been done: ${fix}`);
   }
-  const method = observableMethod();
   // Other objects have `subscribe` too. The test with `in` spares proxies that throw for unknown properties.
-  const name = [method, '@@observable'].find((candidate) => candidate in result);
+  const name = [observableMethod(), '@@observable'].find((candidate) => candidate in result);
   return name === undefined ? undefined : completion(Reflect.get(result, name).call(result), signal);
 }
 

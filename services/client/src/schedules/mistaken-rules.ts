@@ -19,7 +19,9 @@ const days = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'];
 
 /** Throws a `TypeError` with the actual meaning of such a rule, and the spelling of the probable one. */
 export function checkRule({ cron, timeZone }: schedules.Recurrence): void {
-  const mistakes = [zoneMistake(timeZone), dialectMistake(cron.trim().split(/\s+/))].filter((text) => text !== undefined);
+  const mistakes = [zoneMistake(timeZone), dialectMistake(cron.trim().split(/\s+/))].filter(
+    (text) => text !== undefined,
+  );
   if (mistakes.length > 0) throw new TypeError(mistakes.join('. Also, '));
 }
 

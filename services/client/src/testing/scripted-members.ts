@@ -16,8 +16,7 @@ export async function setUp(partitions = 4, brokers = 2) {
   const cluster = await ScriptedCluster.start(brokers, 1, (id) => groups.services(id));
   groups.attach(cluster.simulation);
   const logs = cluster.addTopic('t', partitions);
-  const consumer = (options: Options = {}): Consumer =>
-    cluster.client().consumer({ groupId: 'g', autoOffsetReset: 'earliest', ...options });
+  const consumer = (options: Options = {}): Consumer => cluster.client().consumer({ groupId: 'g', ...options });
   return { cluster, groups, logs, consumer };
 }
 

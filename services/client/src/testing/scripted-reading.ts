@@ -53,7 +53,8 @@ export class ScriptedReading {
   }
 
   consumer<K = Buffer, V = Buffer>(options: ConsumerOptions<K, V> = {}): Consumer<K, V> {
-    const consumer = this.client.consumer({ groupId: 'g', autoOffsetReset: 'earliest', ...options });
+    const start = options.groupId === '' && ({ autoOffsetReset: 'earliest' } as const);
+    const consumer = this.client.consumer({ groupId: 'g', ...start, ...options });
     if (options.groupId === '') consumer.assign([{ topic: 't', partition: 0 }]);
     else consumer.subscribe(['t']);
     return consumer;

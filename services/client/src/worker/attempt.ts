@@ -1,4 +1,4 @@
-import type { HandlerContext } from '../consumer/record-runner.ts';
+import type { HandlerContext } from '../consumer/run-options.ts';
 import type { Job } from './job.ts';
 
 export interface Failure {

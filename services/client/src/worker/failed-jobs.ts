@@ -3,14 +3,15 @@ import { backoffMs, formatMs, sleep } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
 import { captureContext } from '../async-context.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { type DeadLetterWriter, describeError, placeOf } from '../consumer/record-runner.ts';
+import { describeError, placeOf } from '../consumer/record-runner.ts';
+import type { DeadLetterWriter } from '../consumer/run-options.ts';
 import type { ConsumerRecord, Deserializers } from '../consumer-record.ts';
 import { JobTimeoutError, type KafkaError } from '../errors.ts';
+import { delayMsMax, PostponeError } from '../postpone-error.ts';
 import { ReturnedGeneratorError, returnedWork } from '../rules/returned-work.ts';
 import type { Attempt, Failure } from './attempt.ts';
 import type { Job } from './job.ts';
 import type { OutageDetector } from './outage-detector.ts';
-import { delayMsMax, PostponeError } from './postpone-error.ts';
 import { defaultJobTimeoutMs, type WorkerOptions } from './worker-options.ts';
 
 export interface FailedJobsParts<K, V> {

@@ -4,7 +4,7 @@ import { ackTypes } from '@naru/rpc';
 import { formatMs } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
 import { captureContext } from '../async-context.ts';
-import type { RecordHandler } from '../consumer/record-runner.ts';
+import type { RecordHandler } from '../consumer/run-options.ts';
 import type { ConsumerRecord } from '../consumer-record.ts';
 import { DeliveryLimitError, JobTimeoutError, type KafkaError, UnrecoverableError } from '../errors.ts';
 import { ReturnedGeneratorError, returnedWork } from '../rules/returned-work.ts';

@@ -1,8 +1,8 @@
 import { formatMs } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import { describeError } from '../consumer/record-runner.ts';
+import { delayMsMax } from '../postpone-error.ts';
 import { FailurePeriod } from './failure-period.ts';
-import { delayMsMax } from './postpone-error.ts';
 import { RateLimit } from './rate-limit.ts';
 import type { OutageOptions } from './worker-options.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { PostponeError } from '../postpone-error.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 import { ScriptedGroups } from '../testing/scripted-groups.ts';
-import { PostponeError } from './postpone-error.ts';
 
 const valid = { groupId: 'g', topics: ['t'] };
 

@@ -1,11 +1,11 @@
 import type { WorkerConfigInput } from '../config.ts';
 import { checkTopics } from '../consumer/checked-arguments.ts';
-import type { DeadLetterFunction, RetryOptions } from '../consumer/record-runner.ts';
+import type { DeadLetterFunction, RetryOptions } from '../consumer/run-options.ts';
 import type { ConsumerRecord } from '../consumer-record.ts';
 import { ConfigError } from '../errors.ts';
+import { delayMsMax } from '../postpone-error.ts';
 import type { AsyncDeserializer } from '../serialization/serde.ts';
 import { isCount, isListOf, isObject, isText } from '../usage.ts';
-import { delayMsMax } from './postpone-error.ts';
 
 /**
  * How a delivery has ended. The leader has confirmed the first three outcomes. `unconfirmed` means that the lock or the

@@ -47,7 +47,10 @@ function subscribed(program: Program, client: Client, options: ConsumerOptions<u
 /** A new group starts at the end. It is idle or fails at its first record, and closes or runs on. */
 async function startAtEnd(program: Program, client: Client, way: Way): Promise<void> {
   const ending = program.pick(['runs on', 'closes', 'fails and closes']);
-  const consumer = subscribed(program, client, { autoCommitIntervalMs: ending === 'runs on' ? 300 : 60_000 });
+  const consumer = subscribed(program, client, {
+    autoOffsetReset: 'latest',
+    autoCommitIntervalMs: ending === 'runs on' ? 300 : 60_000,
+  });
   program.note(`${way} starts at the end, and ${ending}`);
   const reading = reads[way](consumer, () => Promise.reject(new Error('failed'))).catch(ignore);
   await program.until(() => consumer.assignment().length === 2);

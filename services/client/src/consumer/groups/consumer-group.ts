@@ -1,5 +1,6 @@
 import { sleep } from '@naru/runtime';
 import { captureContext, type InContext } from '../../async-context.ts';
+import type { ClientSends } from '../../client-sends.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { CoordinatorLink } from '../../cluster/coordinator-link.ts';
 import type { CommittedOffset, OffsetToCommit } from '../../committed-offset.ts';
@@ -74,7 +75,13 @@ export class ConsumerGroup {
   #isLoading = false;
   #lastPollMs: number;
 
-  constructor(cluster: Cluster, config: ConsumerConfig, host: GroupHost, assignors: readonly GroupAssignor[] = []) {
+  constructor(
+    cluster: Cluster,
+    config: ConsumerConfig,
+    host: GroupHost,
+    sends: ClientSends,
+    assignors: readonly GroupAssignor[] = [],
+  ) {
     this.#cluster = cluster;
     this.#config = config;
     this.#host = host;
@@ -91,7 +98,7 @@ export class ConsumerGroup {
       onGroupError: (code, identity) => this.#session?.membership.onGroupError(code, identity),
       signal: this.#closing.signal,
     });
-    const commit: ConsumerGroup['commit'] = (offsets, deadlineMs) => this.#commit(offsets, deadlineMs);
+    const commit = this.#commit.bind(this);
     const mayCommit = (): boolean => !this.isSubscribed || this.identity.generation >= 0;
     const isManual = (): boolean => !config['enable.auto.commit'] && this.#session?.application === undefined;
     const skipped = new SkippedCommits(cluster, {
@@ -102,7 +109,7 @@ export class ConsumerGroup {
     });
     this.#skipped = skipped;
     const { signal } = this.#closing;
-    this.#processed = new ProcessedCommits(cluster, config, { host, commit, mayCommit, skipped, signal });
+    this.#processed = new ProcessedCommits(cluster, config, { host, commit, mayCommit, skipped, sends, signal });
   }
 
   get identity(): MemberIdentity {
@@ -138,15 +145,12 @@ export class ConsumerGroup {
     return this.#gate.isBusy;
   }
 
-  /**
-   * Whether the application should poll soon even if it still has records, because a rebalance is waiting or a commit
-   * is due.
-   */
+  /** Whether the application should poll soon even if it still has records, because a rebalance is waiting. */
   get needsPoll(): boolean {
     if (this.#isEnding) return false;
     const isLost = this.#session?.membership.isLost ?? false;
     const isRevokingAny = this.#session?.handover.isRevokingAny ?? false;
-    return isLost || this.#gate.isAwaited || isRevokingAny || this.#processed.isDue;
+    return isLost || this.#gate.isAwaited || isRevokingAny;
   }
 
   get subscription(): readonly string[] {
@@ -161,13 +165,14 @@ export class ConsumerGroup {
     }
     const isNew = this.#session === undefined;
     const session = this.#session ?? this.#newSession();
-    if (!session.hasPolled) this.#warnOfReplacedTopics(session.topics.topics, subscription);
+    if (!session.hasPolled) this.#refuseReplacedTopics(session.topics.given, subscription);
     this.#session = session;
     session.listener = listener ?? session.listener;
     if (listener !== undefined) session.inListenerContext = captureContext();
     const former = [...session.droppedTopics, ...session.topics.topics];
     session.topics.set(subscription);
     session.droppedTopics = new Set(former.filter((topic) => !session.topics.matches(topic)));
+    session.hasPolled ||= this.#gate.isIdle;
     if (isNew) void this.#run(session);
     else session.rebalancer.subscriptionChanged('the subscription changed');
   }
@@ -189,22 +194,26 @@ export class ConsumerGroup {
    * In KafkaJS, `subscribe` adds to the subscription, whereas in Java and here it replaces the subscription. An
    * application that subscribes twice before it reads probably expects both sets of topics.
    */
-  #warnOfReplacedTopics(before: readonly string[], subscription: readonly string[] | RegExp): void {
-    const next = subscription instanceof RegExp ? [] : subscription;
-    const dropped = before.filter((topic) => !next.includes(topic));
+  #refuseReplacedTopics(given: SubscribedTopics['given'], subscription: readonly string[] | RegExp): void {
+    const before = Array.isArray(given) ? given : [String(given)];
+    const next = subscription instanceof RegExp ? [String(subscription)] : subscription;
+    const isMatched = (topic: string): boolean => subscription instanceof RegExp && topic.search(subscription) >= 0;
+    const dropped = before.filter((topic) => !next.includes(topic) && !isMatched(topic));
     if (dropped.length === 0) return;
     const all = [...new Set([...before, ...next])].map((topic) => `'${topic}'`).join(', ');
-    const message = `subscribe replaces the earlier subscription: ${dropped.join(', ')} will not be read; name all topics in one call`;
-    this.#cluster.logger.warn({}, subscription instanceof RegExp ? message : `${message}: subscribe([${all}])`);
+    const message = `subscribe replaces the earlier subscription: ${dropped.join(', ')} would not be read; name all topics in one call`;
+    throw new IllegalStateError(
+      subscription instanceof RegExp || !Array.isArray(given) ? message : `${message}: subscribe([${all}])`,
+    );
   }
 
   /** Revokes all partitions, calls the listener and leaves the group, within `timeoutMs`. */
-  async unsubscribe(timeoutMs: number): Promise<void> {
+  async unsubscribe(timeoutMs: number, afterListener?: () => unknown): Promise<void> {
     const session = this.#session;
     this.#subscribeNext = undefined;
     if (session === undefined) return;
     this.#isEnding = true;
-    this.#unsubscribing ??= this.#end(session, timeoutMs).finally(() => {
+    this.#unsubscribing ??= this.#end(session, timeoutMs, afterListener).finally(() => {
       const subscribe = this.#subscribeNext;
       this.#isEnding = false;
       this.#unsubscribing = undefined;
@@ -214,12 +223,12 @@ export class ConsumerGroup {
     await this.#unsubscribing;
   }
 
-  /** Commits the processed offsets of partitions that `assign` is about to remove. */
+  /** Commits the processed offsets of partitions that `assign` is about to remove, or that a run has read. */
   release(partitions: readonly TopicPartition[]): Promise<void> {
     return this.#processed.commitLast(partitions, this.#cluster.nowMs() + this.#config['default.api.timeout.ms']);
   }
 
-  async #end(session: Session, timeoutMs: number): Promise<void> {
+  async #end(session: Session, timeoutMs: number, afterListener?: () => unknown): Promise<void> {
     const deadlineMs = this.#cluster.nowMs() + timeoutMs;
     const ended = new IllegalStateError('the subscription has ended');
     session.stop.abort(ended);
@@ -235,6 +244,7 @@ export class ConsumerGroup {
       this.isInLastListener = true;
       await session.handover.callListener(isLost ? 'lost' : 'revoked', held);
       this.isInLastListener = false;
+      if (!isLost) await Promise.resolve(afterListener?.()).then(() => this.#processed.afterListener(held, deadlineMs));
       this.#host.replaceAssignment([], isLost ? 'lost' : 'revoked');
     }
     await session.membership.leave('the consumer unsubscribed', deadlineMs - this.#cluster.nowMs());
@@ -246,10 +256,10 @@ export class ConsumerGroup {
   }
 
   /** Once `expired` has resolved, waits neither for the listener nor for the coordinator. */
-  async close(deadlineMs: number, expired: Promise<void>): Promise<void> {
+  async close(deadlineMs: number, expired: Promise<void>, afterListener: () => unknown): Promise<void> {
     const cluster = this.#cluster;
     const left = this.isSubscribed
-      ? this.unsubscribe(Math.max(0, deadlineMs - cluster.nowMs()))
+      ? this.unsubscribe(Math.max(0, deadlineMs - cluster.nowMs()), afterListener)
       : this.#processed.beforeRevoke(this.#host.assignment(), deadlineMs);
     try {
       await Promise.race([left.then(() => this.#commits.settled()), expired]);
@@ -267,18 +277,20 @@ export class ConsumerGroup {
     this.#lastPollMs = nowMs;
   }
 
-  /** Called when a poll starts. Previously returned records now count as processed. */
+  /** Called when a poll starts. A consumer that only looks positions up commits none. */
   enterPoll(): void {
     this.onActive(this.#cluster.nowMs());
     this.checkSession();
+    if (this.#session !== undefined) this.#session.hasPolled = true;
+    this.#processed.start();
     this.commitIfDue();
     if (this.#host.awaitingCommitted().length > 0) this.loadCommitted();
     this.#gate.open();
   }
 
-  /** Commits the offsets that are due, and returns the monotonic time of the next check. */
+  /** Commits past markers if that is due, and returns the monotonic time of the next check. */
   commitIfDue(): number {
-    return Math.min(this.#processed.commitIfDue(), this.#skipped.commitIfDue());
+    return this.#skipped.commitIfDue();
   }
 
   leavePoll(): void {
@@ -296,6 +308,7 @@ export class ConsumerGroup {
   }
 
   async commit(offsets: readonly OffsetToCommit[], deadlineMs: number): Promise<void> {
+    this.#processed.giveWay();
     // The application may reuse its objects before the response arrives.
     await this.#commit(
       offsets.map(({ topic, partition, offset, leaderEpoch, metadata }) => ({
@@ -310,11 +323,12 @@ export class ConsumerGroup {
     this.#skipped.onApplicationCommit();
   }
 
-  async #commit(offsets: readonly OffsetToCommit[], deadlineMs: number): Promise<void> {
+  async #commit(offsets: readonly OffsetToCommit[], deadlineMs: number, ready?: Promise<void>): Promise<void> {
+    ready?.catch(() => {});
     if (this.isSubscribed && this.identity.generation < 0 && offsets.length > 0) {
       throw new CommitFailedError('this consumer is not a member of its group at the moment; poll, then commit again');
     }
-    await this.#commits.commit(offsets, deadlineMs, this.#host.commitCheck(offsets));
+    await this.#commits.commit(offsets, deadlineMs, this.#host.commitCheck(offsets), ready);
     this.#host.onCommitted(offsets);
   }
 
@@ -416,12 +430,11 @@ export class ConsumerGroup {
   async #run(session: Session): Promise<void> {
     const { rebalancer, handover, membership } = session;
     const { signal } = session.stop;
-    while (!signal.aborted) {
+    for (let isFirst = true; !signal.aborted; isFirst = false) {
       try {
         // The first connection is opened by the first poll.
-        if (!session.hasPolled) await handover.enter();
-        if (!session.hasPolled) handover.leave();
-        session.hasPolled = true;
+        if (isFirst) await handover.enter();
+        if (isFirst) handover.leave();
         await rebalancer.rebalance();
       } catch (cause) {
         if (signal.aborted) return;

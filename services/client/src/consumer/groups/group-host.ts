@@ -20,7 +20,7 @@ export interface RebalanceListener {
   onPartitionsAssigned?(partitions: readonly TopicPartition[]): void | Promise<void>;
   /**
    * Called before partitions are revoked. Commits still succeed. With `enable.auto.commit` the offsets of processed
-   * records have been committed already.
+   * records have been committed already, and records that the listener acknowledges are committed afterwards.
    */
   onPartitionsRevoked?(partitions: readonly TopicPartition[]): void | Promise<void>;
   /**
@@ -82,7 +82,7 @@ export interface ConsumerHealth {
   readonly error: KafkaError | undefined;
   /**
    * The problem that the consumer is retrying, such as unreachable brokers, a missing topic or a missing member. Also
-   * reports a forgotten acknowledgement, and a handler that has returned an Observable. Undefined without a problem.
+   * reports a forgotten acknowledgement, and a record that holds up others in `run`. Undefined without a problem.
    */
   readonly reason: string | undefined;
   /** Present with explicit acknowledgements: the number of records for which the consumer waits. */

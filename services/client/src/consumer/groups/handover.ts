@@ -3,6 +3,7 @@ import type { Cluster } from '../../cluster/cluster.ts';
 import type { ConsumerConfig } from '../../config.ts';
 import type { KafkaError } from '../../errors.ts';
 import { errorFromRpc } from '../../errors-from-wire.ts';
+import { returnedWork } from '../../rules/returned-work.ts';
 import type { TopicPartition } from '../../topic-partition.ts';
 import { keyOf } from './assignors/assignor.ts';
 import type { GroupHost, GroupMembership, RebalanceListener } from './group-host.ts';
@@ -86,6 +87,7 @@ export class Handover {
     try {
       if (this.#parts.membership().isLost) return;
       await this.callListener('revoked', partitions);
+      await commits.afterListener(partitions, this.#cluster.nowMs() + limitMs);
       host.replaceAssignment(without(host.assignment(), partitions), 'revoked');
     } finally {
       this.#revoking = undefined;
@@ -147,11 +149,12 @@ export class Handover {
     const partitions = changed.map((partition) => ({ ...partition }));
     const listener = this.#parts.listener();
     try {
-      await this.#parts.inListenerContext(() => {
+      const result = await this.#parts.inListenerContext(() => {
         if (what === 'assigned') return listener.onPartitionsAssigned?.(partitions);
         if (what === 'lost' && listener.onPartitionsLost !== undefined) return listener.onPartitionsLost(partitions);
         return listener.onPartitionsRevoked?.(partitions);
       });
+      await returnedWork(result, 'the rebalance listener');
     } catch (cause) {
       this.#parts.onFailure(errorFromRpc(cause));
     }

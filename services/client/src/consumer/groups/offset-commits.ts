@@ -67,9 +67,14 @@ export class OffsetCommits {
   /**
    * Retries until `deadlineMs` (monotonic). Throws `CommitFailedError` (the partitions belong to other members),
    * `RebalanceInProgressError` (poll, then commit again), `FencedInstanceIdError`, `TimeoutError`, or the broker's
-   * error for a partition.
+   * error for a partition. If `ready` rejects, the commit fails with its error.
    */
-  async commit(offsets: readonly OffsetToCommit[], deadlineMs: number, check = (): void => {}): Promise<void> {
+  async commit(
+    offsets: readonly OffsetToCommit[],
+    deadlineMs: number,
+    check = (): void => {},
+    ready?: Promise<void>,
+  ): Promise<void> {
     const request = offsets.map((one) => ({ ...wireOffset(one), topicId: this.#parts.topicIdOf(one) }));
     if (request.length === 0) return this.#lastCommit;
     if (this.#waitingCount >= waitingCommitsMax) {
@@ -79,10 +84,12 @@ export class OffsetCommits {
     const sinceMs = this.#cluster.runtime.clock.wallMs();
     const earlier = this.#lastCommit;
     const turn = this.#waitingCount++ === 0 ? earlier : this.#waitFor(earlier, deadlineMs);
-    const done = turn.then(() => this.#commitUntil(request, context, deadlineMs));
+    const done = (ready === undefined ? turn : Promise.all([turn, ready])).then(() =>
+      this.#commitUntil(request, context, deadlineMs),
+    );
     const onSettled = (error?: unknown): void => {
       this.#waitingCount--;
-      if (!channels.commit.hasSubscribers) return;
+      if (!channels.commit.hasSubscribers || typeof error === 'symbol') return;
       const { 'client.id': clientId, 'group.id': groupId } = this.#config;
       channels.commit.publish({ clientId, groupId, offsets, sinceMs, error });
     };

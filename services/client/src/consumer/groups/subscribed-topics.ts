@@ -49,6 +49,11 @@ export class SubscribedTopics {
     return this.#topics;
   }
 
+  /** The pattern, or else the topics. */
+  get given(): TopicFilter | readonly string[] {
+    return this.#pattern ?? this.#topics;
+  }
+
   /** Whether the subscription or its matches have changed since `resolve`, which must then be called again. */
   get isStale(): boolean {
     return this.#isStale;
