@@ -238,3 +238,12 @@ test('the consumer prints no aborted records unless it is asked to, and starts a
     expect(late).toMatchObject({ status: 0, stdout: '' });
   }
 });
+
+test('a group whose committed offset has been deleted prints the retained records', async () => {
+  await topic('trimmed');
+  expect(await produce('trimmed', 'a\nb\nc\n')).toEqual(silent);
+  await using admin = cluster.client.admin();
+  await admin.alterGroupOffsets('behind', [{ topic: 'trimmed', partition: 0, offset: 0n }]);
+  await admin.deleteRecords([{ topic: 'trimmed', partition: 0, beforeOffset: 1n }]);
+  expect((await consume('--topic', 'trimmed', '--group', 'behind', '--max-messages', '2')).stdout).toBe('b\nc\n');
+});

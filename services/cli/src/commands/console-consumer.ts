@@ -1,4 +1,4 @@
-import type { Client, Consumer, ConsumerRecord } from '@naru/client';
+import type { Client, Consumer, ConsumerRecord, TopicPartition } from '@naru/client';
 import { withoutServers } from '../bootstrap.ts';
 import { type Command, CommandError } from '../command.ts';
 import { connectionSettings, withClient } from '../connection.ts';
@@ -110,9 +110,23 @@ function checkStart(values: Values): void {
 }
 
 async function subscribe(client: Client, consumer: Consumer, values: Values, settings: Settings): Promise<void> {
-  if (values.topic === undefined) return consumer.subscribe(topicPattern('include', values.include as string));
+  const isStartGiven =
+    values['from-beginning'] || 'auto.offset.reset' in givenSettings(values, values['consumer.config']);
+  const listener = isStartGiven
+    ? {}
+    : { onPartitionsAssigned: (assigned: readonly TopicPartition[]) => startAtEnd(consumer, assigned) };
+  if (values.topic === undefined)
+    return consumer.subscribe(topicPattern('include', values.include as string), listener);
   await createIfAllowed(client.admin(), values.topic, settings);
-  consumer.subscribe([values.topic]);
+  consumer.subscribe([values.topic], listener);
+}
+
+/** Unlike `auto.offset.reset=latest`, this skips no retained record if the committed offset has been deleted. */
+async function startAtEnd(consumer: Consumer, assigned: readonly TopicPartition[]): Promise<void> {
+  if (assigned.length === 0) return;
+  const committed = await consumer.committed(assigned);
+  const unread = assigned.filter((_, i) => committed[i]?.offset === undefined);
+  if (unread.length > 0) consumer.seekToEnd(unread);
 }
 
 function consumerSettings(values: Values): Record<string, string> {
@@ -126,9 +140,8 @@ function consumerSettings(values: Values): Record<string, string> {
   }
   return {
     'client.id': 'console-consumer',
-    // Without a group, the SDK's default starts at the end too, and skips no retained record after a deletion.
-    ...(groupId !== undefined && { 'auto.offset.reset': 'latest' }),
-    ...(values['from-beginning'] && { 'auto.offset.reset': 'earliest' }),
+    // Without a group, the SDK's default starts at the end, and skips no retained record after a deletion.
+    ...((values['from-beginning'] || groupId !== undefined) && { 'auto.offset.reset': 'earliest' }),
     ...given,
     ...(values['isolation-level'] === undefined ? {} : { 'isolation.level': values['isolation-level'] }),
   };
