@@ -134,6 +134,19 @@ test('a long commitInterval does not hold back the results of the default guaran
   expect(await last(world)).toBe('k0=3');
 });
 
+test('a backlog is committed in few transactions, and later records without delay', async () => {
+  const world = await World.start(['in', 'out']);
+  await world.write('in', ...records(2_000));
+  const process = new BlockingProcess(world.sim, 'busy');
+  const declare = (builder: StreamsBuilder) => count(builder.stream('in', text).peek(() => process.block(5)));
+  await world.run(() => topologyOf(declare), { ...defaults, runtime: process.runtime });
+  await world.settle();
+  // The cache emits the count once for each commit, and the backlog lasts for 100 of the usual intervals.
+  expect((await world.read('out')).length).toBeLessThan(30);
+  await world.write('in', ...records(1));
+  expect(await last(world)).toBe('k0=2001');
+});
+
 /** Copies each record before the slow function, so that a transaction is open during the call. */
 const slowly = (call: (value: string) => unknown) => (builder: StreamsBuilder) => {
   const stream = builder.stream('in', text);

@@ -21,7 +21,7 @@ export interface StreamsOptions extends ClientOptions, ErrorHandlers {
    */
   readonly instanceId?: string | undefined;
   /**
-   * The interval between commits. Default: 30 s, or with `exactly_once_v2` 100 ms and up to 2 s in a backlog. If
+   * The interval between commits. Default: 30 s, or with `exactly_once_v2` 100 ms and up to 5 s in a backlog. If
    * `exactly_once_v2` applies by default, the option can only shorten these intervals.
    */
   readonly commitInterval?: Duration | undefined;

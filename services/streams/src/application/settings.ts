@@ -111,7 +111,7 @@ const defaults = {
 };
 
 /** The default intervals between transactions. In a backlog, throughput matters more than the delay of results. */
-export const transactionalCommitMs = { usual: 100, inBacklog: 2_000 };
+export const transactionalCommitMs = { usual: 100, inBacklog: 5_000 };
 
 /** The validated options of an application. Durations are in milliseconds. */
 export type Settings = Partial<Values> &

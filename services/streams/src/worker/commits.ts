@@ -19,7 +19,7 @@ const flushMsMax = 250;
 /** How often an awaited task commits with at-least-once. In a backlog, it depends on a commit's duration. */
 const reportMs = { min: 100, max: 5_000, perCommitMs: 20 };
 /** In a backlog, the interval grows until commits take only this share of the time. */
-const commitShare = 0.02;
+const commitShare = 0.01;
 /** A partition with this lag has a backlog, rather than a fetch in progress. */
 const backlogMin = 100;
 
