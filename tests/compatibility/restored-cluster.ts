@@ -30,12 +30,8 @@ export const programFlags: readonly string[] = [
   '--override=group.streams.initial.rebalance.delay.ms=0',
 ];
 
-/** Runs `naru cluster start` on free ports, in a recorded or a new data directory. The default code is today's. */
-export async function restoreCluster(
-  dataDirectory: string,
-  flags: readonly string[] = [],
-  code = root,
-): Promise<RestoredCluster> {
+/** Runs `naru cluster start` on free ports, in a recorded or a new data directory. */
+export async function restoreCluster(dataDirectory: string, flags: readonly string[] = []): Promise<RestoredCluster> {
   const portOffset = await freePortOffset(3, 3);
   const file = join(dataDirectory, 'cluster.json');
   const layout = async (): Promise<ClusterLayout> => JSON.parse(await readFile(file, 'utf8'));
@@ -43,7 +39,7 @@ export async function restoreCluster(
   const start = ['cluster', 'start', '--data-dir', dataDirectory, '--port-offset', `${portOffset}`, ...flags];
   // The relative paths of connectors start beside the data directory.
   const cwd = dirname(dataDirectory);
-  const child = spawn(join(code, 'bin/naru'), start, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(join(root, 'bin/naru'), start, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
   const exited = once(child, 'exit');
   await new Promise<void>((resolve, reject) => {
     let output = '';
@@ -64,7 +60,7 @@ export async function restoreCluster(
     registryUrl: `http://localhost:${8081 + portOffset}`,
     connectUrl: `http://localhost:${8083 + portOffset}`,
     tool: (name, ...argv) =>
-      runOrThrow(join(code, 'bin', name), ['--bootstrap-server', bootstrapServers, ...argv], root),
+      runOrThrow(join(root, 'bin', name), ['--bootstrap-server', bootstrapServers, ...argv], root),
     [Symbol.asyncDispose]: async () => {
       child.kill('SIGTERM');
       await exited;

@@ -7,6 +7,7 @@ import { checkOutRelease, isInHistory } from '../compatibility/release-code.ts';
 import { isBefore, type Release, releases } from '../compatibility/releases.ts';
 import type { Settings } from '../harness/node-process.ts';
 import { freePortOffset } from '../harness/ports.ts';
+import { run } from '../harness/processes.ts';
 import { checkSchedules } from '../harness/schedules/checker.ts';
 import { remindersTopic, ScheduleWorkload } from '../harness/schedules/workload.ts';
 import { RollingNodes } from './rolling-nodes.ts';
@@ -106,6 +107,8 @@ test.skipIf(!hasReleases).each(upgraded)(
   'a cluster of release $version is upgraded under load, and one node is downgraded again',
   async (release) => {
     const earlier = commandOf(release);
+    // Otherwise six nodes would each build the bundle of the release.
+    await run(earlier, ['--version'], { timeoutMs: 120_000 });
     const restartHost = (id: number, signal: 'SIGTERM' | 'SIGKILL', command?: string) =>
       Promise.all([
         nodes.restart('coordinator', id, coordinator(id), signal, command),

@@ -8,13 +8,13 @@ import { text, World } from './simulated-world.ts';
 const cases = testSeeds([0], 'NARU_ROUNDS').flatMap(orderCases);
 
 test.each(cases)('functions are called in time order: $input, $clock, $source, $sequel, seed $seed', async (given) => {
-  expect(await outcomeOf(given, current)).toEqual(expectedOf(given));
+  expect(await outcomeOf(given)).toEqual(expectedOf(given));
 });
 
 const runs = testSeeds([0], 'NARU_ROUNDS').flatMap(runCases);
 
 test.each(runs)('$length outliers make nothing late: $shape, $clock, seed $seed', async (given) => {
-  expect(await countedIn(given, current)).toBe(keptCount);
+  expect(await countedIn(given)).toBe(keptCount);
 });
 
 type Text = current.KStream<string, string>;

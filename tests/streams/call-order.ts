@@ -1,11 +1,10 @@
 // Generates applications whose functions have state, and a backlog in several topics of one task. A plain merge of the
 // topics gives the expected calls and results.
 import { SeededRandom } from '@naru/runtime/simulated';
-import type * as naru from '@naru/streams';
+import { type KStream, StreamsBuilder, type Topology, windows } from '@naru/streams';
 import { text, World } from './simulated-world.ts';
-import type { Library } from './table-lookups.ts';
 
-type Text = naru.KStream<string, string>;
+type Text = KStream<string, string>;
 /** Returns the new value, or undefined to drop the record. A value begins with an id and a time. */
 type Step = (value: string) => string | undefined;
 
@@ -37,7 +36,7 @@ const sequels = {
   'a repartition': (stream) => stream.selectKey(() => 'all'),
   'a table': (stream, builder) => stream.leftJoin(builder.table('rows', text), (value) => value),
   'concurrent calls': (stream) => stream.mapValues(async (value) => value, { concurrency: 4 }),
-} satisfies Record<string, (stream: Text, builder: naru.StreamsBuilder) => Text>;
+} satisfies Record<string, (stream: Text, builder: StreamsBuilder) => Text>;
 
 export interface OrderCase {
   readonly seed: number;
@@ -100,7 +99,7 @@ function recordingSteps(given: OrderCase, calls: string[]): Step[] {
   });
 }
 
-function topologyOf({ StreamsBuilder, windows }: Library, given: OrderCase, calls: string[]): naru.Topology {
+function topologyOf(given: OrderCase, calls: string[]): Topology {
   const builder = new StreamsBuilder();
   const late = { ...text.value, deserialize: async (bytes: Uint8Array | null) => String(bytes) };
   const read = (names: string[]): Text =>
@@ -127,13 +126,13 @@ function topologyOf({ StreamsBuilder, windows }: Library, given: OrderCase, call
 }
 
 /** Runs a case on a simulated cluster. */
-export async function outcomeOf(given: OrderCase, library: Library): Promise<Outcome> {
+export async function outcomeOf(given: OrderCase): Promise<Outcome> {
   const [world, calls] = [await World.start(['out', 'rows', ...topics], given.seed), [] as string[]];
   const timestampOf = (value: string): number => (given.clock === 'timestamps' ? timeOf(value) : 0);
   for (const [index, values] of backlogOf(given).entries())
     await world.write(`in-${index}`, ...values.map((value) => ({ key: 'key', value, timestamp: timestampOf(value) })));
   const options = { consumer: { maxPollRecords: given.fetched } };
-  await world.run(() => topologyOf(library, given, calls), options, library.Streams);
+  await world.run(() => topologyOf(given, calls), options);
   await world.settle();
   return { calls, results: Object.fromEntries((await world.records('out')).map(({ key, value }) => [key, value])) };
 }

@@ -1,4 +1,3 @@
-import * as current from '@naru/streams';
 import { expect, test } from 'vitest';
 import { testSeeds } from '../harness/test-seeds.ts';
 import { type LifeCase, LifeRun, lifeCases } from './changing-input.ts';
@@ -13,11 +12,11 @@ async function expectPlainCount(run: LifeRun): Promise<void> {
 
 function start(shape: LifeCase['shape']): Promise<LifeRun> {
   const given = { seed: 1, source: 'names', instances: 1, processingGuarantee: 'exactly_once_v2' } as const;
-  return LifeRun.start({ ...given, shape, changes: [] }, current);
+  return LifeRun.start({ ...given, shape, changes: [] });
 }
 
 test.each(cases)('every event is counted while the input changes: $shape, $source, seed $seed', async (given) => {
-  const run = await LifeRun.start(given, current);
+  const run = await LifeRun.start(given);
   for (const change of given.changes) await run.change(change);
   await expectPlainCount(run);
 });

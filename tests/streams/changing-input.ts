@@ -1,10 +1,9 @@
 // Generates the life of ordered input while an application runs, and counts its events without Streams.
 import { SeededRandom } from '@naru/runtime/simulated';
-import type * as naru from '@naru/streams';
+import { type KStream, StreamsBuilder, type StreamsOptions, type Topology, windows } from '@naru/streams';
 import { type Instance, text, World } from './simulated-world.ts';
-import type { Library } from './table-lookups.ts';
 
-type Text = naru.KStream<string, string>;
+type Text = KStream<string, string>;
 
 const [sizeMs, stepMs, transactionMs] = [1_000, 500, 4_000];
 const users = ['ada', 'bo', 'cy', 'di', 'ed', 'flo'];
@@ -20,7 +19,7 @@ const shapes = {
   },
   'a table': { mayGrow: false, build: (events, builder) => byValue(events.join(builder.table('rows', text), rowOf)) },
   'no repartition': { mayGrow: false, build: (events) => events },
-} satisfies Record<string, { mayGrow: boolean; build: (events: Text, builder: naru.StreamsBuilder) => Text }>;
+} satisfies Record<string, { mayGrow: boolean; build: (events: Text, builder: StreamsBuilder) => Text }>;
 
 const changes = ['a topic', 'partitions', 'a deletion', 'a commit', 'an abort', 'a timeout'] as const;
 type Change = (typeof changes)[number];
@@ -55,7 +54,7 @@ export function lifeCases(seed: number): LifeCase[] {
   );
 }
 
-function topologyOf({ StreamsBuilder, windows }: Library, { shape, source }: LifeCase): naru.Topology {
+function topologyOf({ shape, source }: LifeCase): Topology {
   const builder = new StreamsBuilder();
   const events = builder
     .stream(source === 'a pattern' ? /in-.*/ : ['in-0', 'in-1'], text)
@@ -83,19 +82,19 @@ export class LifeRun {
   #partitions = 2;
   #producer;
 
-  static async start(given: LifeCase, library: Library): Promise<LifeRun> {
+  static async start(given: LifeCase): Promise<LifeRun> {
     const world = await World.start(['out', 'rows', 'in-0', 'in-1', 'in-unused'], given.seed);
     const run = new LifeRun(world, given.seed);
     await world.write('rows', ...users.map((key) => ({ key, value: key })));
-    const options: Partial<naru.StreamsOptions> = {
+    const options: Partial<StreamsOptions> = {
       processingGuarantee: given.processingGuarantee,
       commitInterval: 200,
       groupProtocol: given.source === 'a streams group' ? 'streams' : 'classic',
       consumer: { isolationLevel: 'read_committed' },
     };
-    const build = (): naru.Topology => topologyOf(library, given);
-    if (given.instances > 1) run.instances.push(world.launch(build, options, library.Streams));
-    run.instances.push(await world.run(build, options, library.Streams));
+    const build = (): Topology => topologyOf(given);
+    if (given.instances > 1) run.instances.push(world.launch(build, options));
+    run.instances.push(await world.run(build, options));
     await run.write(1_000);
     return run;
   }

@@ -1,8 +1,7 @@
 // Generates a backlog with a run of records that are far ahead, and that a filter drops. No other record may be late.
 import { SeededRandom } from '@naru/runtime/simulated';
-import type { TimestampExtractor } from '@naru/streams';
+import { StreamsBuilder, type TimestampExtractor, windows } from '@naru/streams';
 import { text, World } from './simulated-world.ts';
-import type { Library } from './table-lookups.ts';
 
 const minuteMs = 60_000;
 export const keptCount = 120;
@@ -61,7 +60,7 @@ function backlogOf({ seed, shape, length }: RunCase) {
 }
 
 /** Returns the number of records that are counted in the window of their own minute. */
-export async function countedIn(given: RunCase, { Streams, StreamsBuilder, windows }: Library): Promise<number> {
+export async function countedIn(given: RunCase): Promise<number> {
   const world = await World.start(['a', 'b', 'out'], given.seed);
   for (const [topic, records] of Object.entries(backlogOf(given))) await world.write(topic, ...records);
   const [builder, timestamp] = [new StreamsBuilder(), clocks[given.clock]];
@@ -75,7 +74,7 @@ export async function countedIn(given: RunCase, { Streams, StreamsBuilder, windo
     .map(({ key, value }) => ({ key: `${key.window.start / minuteMs}`, value: String(value) }))
     .to('out', text);
   const options = { bufferedRecordsPerPartition: given.buffered, consumer: { maxPollRecords: given.buffered } };
-  await world.run(() => builder.build(), options, Streams);
+  await world.run(() => builder.build(), options);
   await world.settle();
   const results = new Map((await world.records('out')).map(({ key, value }) => [key, String(value).split(',')]));
   return [...results].flatMap(([minute, values]) => values.filter((value) => value === minute)).length;

@@ -8,6 +8,7 @@ import { KafkaRelease } from '../../harness/kafka-release.ts';
 import { keepLogs } from '../../harness/logs.ts';
 import { NodeProcess } from '../../harness/node-process.ts';
 import { freePort } from '../../harness/ports.ts';
+import { launcher } from '../../harness/processes.ts';
 import type { Target } from './connection.ts';
 import type { Transcripts } from './session.ts';
 
@@ -57,17 +58,14 @@ export async function runOnKafka<Result>({ nodes, settings, run }: Scenario<Resu
 }
 
 /** The nodes have the same roles and listeners as those of Kafka. */
-export async function runOnNaru<Result>(
-  { nodes: length, settings, run }: Scenario<Result>,
-  root = join(import.meta.dirname, '../../..'),
-): Promise<Result> {
+export async function runOnNaru<Result>({ nodes: length, settings, run }: Scenario<Result>): Promise<Result> {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'naru-'));
   const freePorts = (): Promise<number[]> => Array.fromAsync({ length }, () => freePort());
   const [ports, plaintext, controllers] = [await freePorts(), await freePorts(), await freePorts()];
   const nodes = ports.map(
     (port, i) =>
       new NodeProcess(directory.path, `broker-${i + 1}`, {
-        command: [join(root, 'bin/naru'), 'broker'],
+        command: [launcher('naru'), 'broker'],
         settings: {
           ...settings,
           'node.id': i + 1,

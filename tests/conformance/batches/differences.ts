@@ -96,7 +96,7 @@ export function unlisted(seed: number, ofNaru: Outcomes, ofKafka: Outcomes): str
   return casesOf(seed).flatMap((sent) => unlistedOf(sent, ofNaru[nameOf(sent)]!, ofKafka[nameOf(sent)]!));
 }
 
-export function unlistedOf(sent: Case, naru: Outcome, kafka: Outcome): string[] {
+function unlistedOf(sent: Case, naru: Outcome, kafka: Outcome): string[] {
   const excused = batchDifferences.flatMap(({ excuses }) => excuses(sent, naru, kafka) || []);
   return ((naru.code === kafka.code ? Object.keys(kafka) : ['code']) as (keyof Outcome)[])
     .filter((aspect) => naru[aspect] !== kafka[aspect] && !excused.includes(aspect))
