@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Client, silentLogger } from '@naru/client';
+import { Client } from '@naru/client';
 import { Streams, StreamsBuilder, type StreamsOptions, serdes } from '@naru/streams';
 import { startCluster, type TestCluster } from '@naru/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -105,19 +105,19 @@ test('after a reset, the state is rebuilt from the input, and no local state ret
   await runUntilCounted(second, 2n);
 });
 
-test('cleanUp deletes the local state, and a renamed store causes a warning', { timeout: 120_000 }, async () => {
+test('cleanUp deletes the local state, and a renamed store starts only after a reset', {
+  timeout: 120_000,
+}, async () => {
   await fill('till');
   const first = application('till');
   await runUntilCounted(first, 3n);
   await first.close();
-  const warnings: object[] = [];
-  await using second = application(
-    'till',
-    { logger: { ...silentLogger, warn: (fields) => warnings.push(fields) } },
-    'renamed',
-  );
+  await using second = application('till', {}, 'renamed');
   second.cleanUp();
   expect(readdirSync(join(folder, 'till')).filter((name) => !name.startsWith('instance'))).toEqual([]);
-  await second.start();
-  expect(warnings).toContainEqual({ topic: 'till-logged-changelog' });
+  await expect(second.start()).rejects.toThrow('no store uses till-logged-changelog');
+  expect(await reset('till', '--input-topics', 'till')).toMatchObject({ status: 0 });
+  await using third = application('till', {}, 'renamed');
+  await third.start();
+  await expect.poll(() => third.store('renamed').get('k'), patience).toBe(3n);
 });

@@ -64,6 +64,14 @@ test.each(values)('no handler can skip an Observable that %s returns as a value'
   await expect(drive(use, () => of(false), 'skip')).rejects.toThrow(/^K[\w-]+: the function returned an Observable/);
 });
 
+test('no handler can skip an Observable that a deserializer returns', () => {
+  const value = { ...text.value, deserialize: () => of('v') as never };
+  const topology = topologyOf((builder) => builder.stream('in', { ...text, value }).to('out'));
+  using driver = new TopologyTestDriver(topology, { onDeserializationError: 'skip' });
+  const input = driver.createInputTopic('in', text);
+  expect(() => input.pipeInput({ key: 'k', value: 'v' })).toThrow('the deserializer returned an Observable');
+});
+
 test('flatMapValues iterates a generator, and a value may have a method subscribe', async () => {
   const subscribe = vi.fn();
   const use: Use = (stream, call) =>

@@ -5,6 +5,7 @@ import { messageOf } from '../errors.ts';
 import { ownHeaders, type StreamRecord } from '../record.ts';
 import { bytesFor, deserialized } from '../serialization/bytes.ts';
 import type { SourceNode } from '../topology/node.ts';
+import { deserializedOf, isFatal } from '../topology/result.ts';
 import { Pending, serdeCallsMax } from './pending.ts';
 
 /** A record as it was read from its topic. */
@@ -201,7 +202,7 @@ export class RecordQueue {
     return withBoth(
       deserialized(this.source.key, key, { topic, part: 'key', headers }),
       () => deserialized(this.source.value, value, { topic, part: 'value', headers }),
-      (key, value) => ({ key, value, timestamp, headers }),
+      (key, value) => ({ key: deserializedOf(key), value: deserializedOf(value), timestamp, headers }),
     );
   }
 
@@ -243,6 +244,7 @@ export class RecordQueue {
 }
 
 function failed(origin: SourceRecord, cause: unknown): QueuedRecord {
+  if (isFatal(cause)) return { origin, record: unreadable, failure: cause };
   const reason = messageOf(cause);
   const failure = new Error(`cannot read ${origin.topic}-${origin.partition}@${origin.offset}: ${reason}`, { cause });
   // Logs and dead letters identify the kind of failure by this name.

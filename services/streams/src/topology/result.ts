@@ -29,13 +29,25 @@ export function resultOf<T>(result: T): T {
       'the function returned a promise but must be synchronous: move the call to a preceding mapValues',
     );
   }
-  if (observableMethod() in result || '@@observable' in result)
+  if (isObservable(result))
     throw new LazyResultError(
       'the function returned an Observable instead of a value: return lastValueFrom(observable) from mapValues',
     );
   if ('next' in result && types.isGeneratorObject(result))
     throw new LazyResultError("the function returned a generator instead of a value: remove '*', and use 'return'");
   return ownBytes(result);
+}
+
+/** Returns the result of a deserializer, which may be of any type except an Observable. */
+export function deserializedOf<T>(result: T): T {
+  if (typeof result !== 'object' || result === null || !isObservable(result)) return result;
+  throw new LazyResultError(
+    'the deserializer returned an Observable instead of a value: return lastValueFrom(observable)',
+  );
+}
+
+function isObservable(result: object): boolean {
+  return observableMethod() in result || '@@observable' in result;
 }
 
 /** Like `resultOf`, for the functions whose result is iterated. */
