@@ -38,7 +38,7 @@ export function converterGuard(): (converter: Converter) => Converter {
         () => converter.fromConnect(topic, data),
         (bytes) => {
           // A forgotten `return` would otherwise write tombstones.
-          if (bytes !== undefined || data.value === null) return copyOf(bytes) as Uint8Array | null;
+          if (bytes !== undefined || data.value === null) return copyOf(bytes ?? null) as Uint8Array | null;
           throw new DataError('fromConnect must return bytes, or null for a tombstone');
         },
       ),
