@@ -4,6 +4,5 @@ export { createClientRuntime } from '@naru/runtime/node';
 export type { Mark, PartitionProgress } from './consumer/partition-progress.ts';
 export { EventLoopShare } from './rules/event-loop-share.ts';
 export { Lifetime } from './rules/lifetime.ts';
-export { isObservable, ObservableResults } from './rules/observable-results.ts';
 export { copyOfBytes, copyOfContent, mayShareBytes, withOwnBytes } from './rules/own-bytes.ts';
 export { observableMethod, ReturnedGeneratorError, returnedWork } from './rules/returned-work.ts';

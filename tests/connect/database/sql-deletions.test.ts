@@ -28,7 +28,7 @@ async function copyIn(database: TestDatabase, id: string | undefined, settings: 
     warn() {},
   };
   const task: KeyedTask = await SqlSink.start({ ...context, host } as never);
-  onTestFinished(() => task.stop?.());
+  onTestFinished(async () => void (await task.stop?.()));
   const at = (offset: number) => ({ topic, partition: 0, offset: BigInt(offset) });
   const repair = { id: 1, topic, start: [5], end: [8], connector: 'source', tables: [] };
 

@@ -42,7 +42,7 @@ describe.for(testedProducts('PostgreSQL'))('fencing in $product', ({ product, st
     const context: object = contextOf(SqlSink, properties, new AbortController().signal);
     const host = { group: topic, routing: '', hasRepair: () => false };
     const task: KeyedTask = await SqlSink.start({ ...context, host, errors: { flush: beforeCommit } } as never);
-    onTestFinished(() => task.stop?.());
+    onTestFinished(async () => void (await task.stop?.()));
     const at = (offset: number) => ({ topic, partition: 0, offset: BigInt(offset) });
     return {
       claim: async () => (await task.claim!([{ ...at(0), lineage: 'a', repair: undefined }]))![0]!.offset,

@@ -48,7 +48,7 @@ async function targetOf(stage: Stage<TestDatabase>, name: string) {
       const context: object = contextOf(SqlSink, { ...common, ...settings }, new AbortController().signal);
       const host = { group: name, routing: '', hasRepair: () => false, routes: () => new Map(), confirm };
       const task: KeyedTask = await SqlSink.start({ ...context, host, errors: { flush() {} } } as never);
-      onTestFinished(() => task.stop?.());
+      onTestFinished(async () => void (await task.stop?.()));
       return {
         claim: async (repair?: Repair) => (await task.claim!([{ ...at(0), lineage: 'a', repair }]))?.[0]?.offset,
         write: (offset: number, value: object) =>

@@ -48,7 +48,7 @@ it('rejects the write of a task that was replaced', async ({ onTestFinished }) =
   const claim = async () => {
     const context: object = contextOf(RedisSink, properties, new AbortController().signal);
     const task: KeyedTask = await RedisSink.start({ ...context, host: { group: 'fenced' } } as never);
-    onTestFinished(() => task.stop?.());
+    onTestFinished(async () => void (await task.stop?.()));
     const grants = await task.claim!([{ ...at(0n), lineage: 'a', repair: undefined }]);
     return {
       grants,

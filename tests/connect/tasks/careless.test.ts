@@ -1,4 +1,5 @@
 // What the generated applications cannot check: default settings, and how often correct connectors repeat a record.
+import { defer, from, of, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import {
   type Properties,
@@ -167,11 +168,57 @@ it('fails a sink whose flush returns rows, without writing them again', async ()
   expect(task.status()?.trace).toContain('flush must return nothing, or an array of { topic, partition, offset }');
 });
 
-it('reports a put that returns an Observable', async () => {
-  const { sim, worker } = await simulateSink(3, () => ({ put: () => ({ subscribe() {} }) as never }));
-  await sim.runFor(5_000);
-  const { warnings } = await sim.complete(worker.worker.notes('c').read());
-  expect(warnings).toMatchObject([{ message: expect.stringContaining('lastValueFrom') }]);
+describe('a returned Observable', () => {
+  it.each(['put', 'flush'])('of %s ends before its records are committed', async (method) => {
+    const { promise, resolve } = Promise.withResolvers<string>();
+    const { sim, offsets } = await simulateSink(3, () => ({ put() {}, [method]: () => from(promise) }));
+    await sim.runFor(70_000);
+    expect(await offsets()).toEqual([]);
+    resolve('a response');
+    await sim.runFor(70_000);
+    expect(await offsets()).toEqual([3]);
+  });
+
+  it.each(['open', 'idle', 'close', 'stop'])('of %s is subscribed to', async (method) => {
+    let calls = 0;
+    const { sim, task } = await simulateSink(3, () => ({ put() {}, [method]: () => defer(() => of(++calls)) }));
+    await sim.runFor(5_000);
+    await sim.complete(task.stop());
+    expect(calls).toBeGreaterThan(0);
+  });
+
+  it('is retried after a RetriableError', async () => {
+    const written: unknown[] = [];
+    let failures = 2;
+    const { sim } = await simulateSink(3, () => ({
+      put: (records) =>
+        failures-- > 0
+          ? throwError(() => new RetriableError('down'))
+          : defer(() => of(written.push(...valuesOf(records)))),
+    }));
+    await sim.runFor(5_000);
+    expect(written).toEqual(numbers(3));
+  });
+
+  it('of open or flush counts with the offsets that it emits', async () => {
+    const written: unknown[] = [];
+    const { sim, offsets } = await simulateSink(10, () => ({
+      open: () => of([{ topic: 't', partition: 0, offset: 4n }]),
+      put: (records) => void written.push(...valuesOf(records)),
+      flush: () => of({ topic: 't', partition: 0, offset: 6n }),
+    }));
+    await sim.runFor(70_000);
+    expect([written, await offsets()]).toEqual([numbers(10).slice(4), [6]]);
+  });
+});
+
+it.each(['put', 'flush', 'open'])('fails a sink for good whose %s is a generator', async (method) => {
+  const start = (): SinkTask => ({ put() {}, async *[method]() {} });
+  const { sim, task, offsets } = await simulateSink(3, start, { 'errors.tolerance': 'all' });
+  await sim.runFor(70_000);
+  expect(task.statuses.map(({ state }) => state)).toEqual(['RUNNING', 'FAILED']);
+  expect(task.status()?.trace).toContain(`${method} returned a generator`);
+  expect((await offsets())[0] ?? 0).toBe(0);
 });
 
 describe('a source whose pages have one cursor', () => {

@@ -28,5 +28,14 @@ export async function simulate(Test: Connector, settings: Properties = {}, value
   onTestFinished(() => sim.complete(Promise.resolve(worker[Symbol.asyncDispose]())));
   const topic = Test.type === 'sink' ? 'topics' : 'topic';
   const task = await worker.start({ name: 'c', 'connector.class': 'Test', [topic]: 't', ...settings });
-  return { cluster, sim, worker, task, slow, calls, read: (name = 't') => sim.complete(readValues(client, name)) };
+  return {
+    cluster,
+    client,
+    sim,
+    worker,
+    task,
+    slow,
+    calls,
+    read: (name = 't') => sim.complete(readValues(client, name)),
+  };
 }

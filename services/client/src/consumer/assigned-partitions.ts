@@ -136,7 +136,8 @@ export class AssignedPartitions<K, V> {
   skipped(includeNew: boolean): OffsetToCommit[] {
     const offsets: OffsetToCommit[] = [];
     for (const state of this.#states.values()) {
-      if (!state.hasSkipped) continue;
+      // Who finishes ranges commits `toCommit`, which covers these offsets, with metadata of its own.
+      if (!state.hasSkipped || this.#parts.finishing.mode === 'ranges') continue;
       const { topic, partition, committed, position, positionEpoch, committedMetadata: metadata } = state;
       const isCovered = committed < 0 ? includeNew && !state.isTouched : committed >= state.skippedFrom;
       if (!isCovered || committed >= position) continue;

@@ -474,8 +474,17 @@ export class Consumer<K = Buffer, V = Buffer> {
   }
 
   /** @internal Undefined unless the partition is assigned. */
-  progressOf({ topic, partition }: TopicPartition): Pick<PartitionProgress, 'toCommit' | 'finish'> | undefined {
+  progressOf({
+    topic,
+    partition,
+  }: TopicPartition): Pick<PartitionProgress, 'toCommit' | 'next' | 'finish'> | undefined {
     return this.#partitions.find(topic, partition)?.progress;
+  }
+
+  /** @internal The group's offset of an assigned partition, if this consumer has loaded or committed it. */
+  knownCommitted({ topic, partition }: TopicPartition): bigint | undefined {
+    const committed = this.#partitions.find(topic, partition)?.committed ?? -1;
+    return committed < 0 ? undefined : BigInt(committed);
   }
 
   /** @internal Resolves when the body of a loop has finished its current records. */

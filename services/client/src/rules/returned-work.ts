@@ -1,7 +1,9 @@
 import { types } from 'node:util';
 
+type OnValue = (value: unknown) => void;
+
 interface Subscribable {
-  subscribe(observer: { error(error: unknown): void; complete(): void }): { unsubscribe(): void };
+  subscribe(observer: { next: OnValue; error(error: unknown): void; complete(): void }): { unsubscribe(): void };
 }
 
 /**
@@ -14,7 +16,12 @@ export class ReturnedGeneratorError extends TypeError {}
  * Starts the work that a function of the application has returned, and resolves when it has ended. Returns undefined if
  * there is none. `result` must have been awaited, and `subject` names the function, as in 'the handler'.
  */
-export function returnedWork(result: unknown, subject: string, signal?: AbortSignal): Promise<void> | undefined {
+export function returnedWork(
+  result: unknown,
+  subject: string,
+  signal?: AbortSignal,
+  onValue?: OnValue,
+): Promise<void> | undefined {
   if (typeof result !== 'object' || result === null) return undefined;
   if (types.isGeneratorObject(result)) {
     const fix = "make it an async function, without '*' and 'yield'";
@@ -22,7 +29,7 @@ export function returnedWork(result: unknown, subject: string, signal?: AbortSig
   }
   // Other objects have `subscribe` too. The test with `in` spares proxies that throw for unknown properties.
   const name = [observableMethod(), '@@observable'].find((candidate) => candidate in result);
-  return name === undefined ? undefined : completion(Reflect.get(result, name).call(result), signal);
+  return name === undefined ? undefined : completion(Reflect.get(result, name).call(result), signal, onValue);
 }
 
 /** The name under which libraries such as RxJS ask an object for its Observable. A polyfill may define the symbol. */
@@ -30,12 +37,16 @@ export function observableMethod(): symbol | string {
   return (Symbol as { observable?: symbol }).observable ?? '@@observable';
 }
 
-async function completion(observable: Subscribable, signal: AbortSignal | undefined): Promise<void> {
+async function completion(observable: Subscribable, signal?: AbortSignal, onValue?: OnValue): Promise<void> {
   signal?.throwIfAborted();
   let onAbort = (): void => {};
   try {
     await new Promise<void>((resolve, reject) => {
-      const subscription = observable.subscribe({ error: reject, complete: resolve });
+      const subscription = observable.subscribe({
+        next: (value) => onValue?.(value),
+        error: reject,
+        complete: resolve,
+      });
       onAbort = () => {
         reject(signal?.reason);
         subscription.unsubscribe();

@@ -14,6 +14,12 @@ import type { Warnings } from './warnings.ts';
 /** A result or a promise of it. */
 export type Awaitable<T> = T | Promise<T>;
 
+/** An Observable, such as one of RxJS. The worker subscribes to it, and waits for its end. */
+export interface ObservableWork {
+  /** Starts the work. */
+  subscribe(observer: { error(error: unknown): void; complete(): void }): { unsubscribe(): void };
+}
+
 /** The time of the worker. A connector that uses no other clock can be tested in simulated time. */
 export interface TaskClock {
   /** Milliseconds since 1970. The value may jump, so use it only for timestamps. */
@@ -85,7 +91,7 @@ export interface AssignedPartition extends TopicPartition {
 /** The next offset to read, with the topic id that was stored with it. The task fails if the topic has another id. */
 export interface TargetOffset extends AssignedPartition, TopicOffset {}
 
-/** A running sink task. The worker never overlaps the calls of its methods. */
+/** A running sink task. The worker never overlaps the calls of its methods. None of them may be a generator. */
 export interface SinkTask {
   /**
    * Whether the records of a failed call can be delivered again without creating duplicates. Otherwise, the worker
@@ -99,22 +105,24 @@ export interface SinkTask {
    * be committed when the promise resolves. After a `RetriableError`, it is called again with the same records,
    * which have their original content again. A sink that buffers must then still have those of earlier calls.
    */
-  put(records: readonly SinkRecord[]): Awaitable<void>;
+  put(records: readonly SinkRecord[]): Awaitable<void> | ObservableWork;
   /**
    * For tasks that buffer. Called before each commit. It either makes all records durable and returns nothing, or
    * returns the next offset to read for each partition that may be committed. An offset beyond the delivered records
    * is lowered to their end. After a `RetriableError`, it is called again and must still have its records. With
    * `flush.keeps.records=false`, the records since the last commit are delivered again instead.
    */
-  flush?(): Awaitable<void> | Awaitable<readonly TopicOffset[] | undefined>;
+  flush?(): Awaitable<void> | Awaitable<readonly TopicOffset[] | undefined> | ObservableWork;
   /** Called about once per second while no records arrive, for example to close a file on time. */
-  idle?(): Awaitable<void>;
+  idle?(): Awaitable<void> | ObservableWork;
   /** Called for newly assigned partitions. If the target system stores offsets, return the next offsets to read. */
-  open?(partitions: readonly AssignedPartition[]): Awaitable<void> | Awaitable<readonly TargetOffset[] | undefined>;
+  open?(
+    partitions: readonly AssignedPartition[],
+  ): Awaitable<void> | Awaitable<readonly TargetOffset[] | undefined> | ObservableWork;
   /** Called after the last commit of revoked or lost partitions. Discard what is still buffered for them. */
-  close?(partitions: readonly TopicPartition[]): Awaitable<void>;
+  close?(partitions: readonly TopicPartition[]): Awaitable<void> | ObservableWork;
   /** Releases all resources. Also called after a failure. */
-  stop?(): Awaitable<void>;
+  stop?(): Awaitable<void> | ObservableWork;
 }
 
 /** Ends the current transaction of a source whose `transaction.boundary` is `connector`. Otherwise it has no effect. */

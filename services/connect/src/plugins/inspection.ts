@@ -1,9 +1,11 @@
 // The questions about a configuration whose answers need the code of its plugins.
+
 import type { TopicPartition } from '@naru/client';
 import { ConfigError, formatValue, type Setting } from '@naru/config';
 import type { Properties } from '../api/plugin.ts';
 import type { Environment } from '../worker/environment.ts';
 import type { CheckedSetting, ConnectorKind, Validation } from '../worker/worker.ts';
+import { resultOf } from './call-results.ts';
 import type { ClientSettings } from './clients.ts';
 import { Form } from './form.ts';
 import { type Plan, readPlan } from './plan.ts';
@@ -81,7 +83,10 @@ export const inspections = {
     if (plan?.type !== 'sink' || plan.connector.forgetOffsets === undefined || partitions.length === 0) return;
     form.throwIfInvalid();
     try {
-      await plan.connector.forgetOffsets(plan.config, plan.common.name, partitions, plan.properties);
+      await resultOf(
+        plan.connector.forgetOffsets(plan.config, plan.common.name, partitions, plan.properties),
+        'forgetOffsets',
+      );
     } catch (error) {
       throw form.secrets.error(error);
     }

@@ -27,8 +27,6 @@ export interface Reader {
   positionOf(partition: TopicPartition): Promise<bigint>;
   /** Continues at the offset. The polled records before it are delivered only with `keepsEarlier`. */
   moveTo(next: TopicOffset, keepsEarlier: boolean): void;
-  /** Lets the next commit include these positions, before which no record is left to deliver. */
-  pass(positions: readonly TopicOffset[]): void;
   applyPause(): void;
 }
 
@@ -125,9 +123,20 @@ export class KeyedDelivery {
     }
   }
 
+  /** Lowers offsets to the postponed records. */
+  written(offsets: readonly TopicOffset[]): TopicOffset[] {
+    return notBeyond(offsets, [...this.#postponed.keys()]);
+  }
+
   /** Prepares the offsets of a commit. */
   stamp(offsets: readonly TopicOffset[]): TopicOffset[] {
-    return this.#claims.stamp(notBeyond(offsets, [...this.#postponed.keys()]));
+    return this.#claims.stamp(this.written(offsets));
+  }
+
+  /** A commit without a claim would end the lineage, and one beyond an unchecked gap would hide a loss. */
+  async committable(offsets: readonly TopicOffset[]): Promise<TopicOffset[]> {
+    const claimed = offsets.filter((one) => this.#partitions.get(partitionKey(one))?.repairId !== undefined);
+    return this.stamp((await this.#gaps?.before(claimed)) ?? claimed);
   }
 
   /** Claims those of the partitions, and of the postponed records, that need it. This can move the reader. */
@@ -216,12 +225,13 @@ export class KeyedDelivery {
   /** Finds a loss that no record follows. It also passes transaction markers, whose expiry would look like a loss. */
   async #passGaps(partitions: readonly SinkPartition[]): Promise<void> {
     // The position of a partition without a lag may be unknown, and waiting for it would delay the others.
-    const known = partitions.filter((one) => this.#reader.consumer.currentLag(one) !== undefined);
-    const gaps = (await this.#gaps?.among(await this.#positionsOf(known))) ?? [];
+    const { consumer } = this.#reader;
+    const known = await this.#positionsOf(partitions.filter((one) => consumer.currentLag(one) !== undefined));
+    await this.claim(known.filter((one) => one.offset > (consumer.knownCommitted(one) ?? 0n)));
+    const gaps = (await this.#gaps?.among(known)) ?? [];
     if (gaps.length === 0) return;
     await this.claim(gaps);
-    const positions = await this.#positionsOf(gaps);
-    if (await this.write([], positions)) this.#reader.pass(positions);
+    await this.write([], await this.#positionsOf(gaps));
   }
 
   /** With a trace, alerts count the task as failing. It is repeated, because the end of any retry removes it. */
@@ -246,7 +256,7 @@ export class KeyedDelivery {
       await this.#repairs.clear(topic, 'repair');
     } catch (error) {
       if (error instanceof FencedError) return this.#release(error);
-      if (isRetriable(error) || this.#scope.control.isStopping) throw error;
+      if (isRetriable(error) || this.#scope.lifetime.isClosing) throw error;
       for (const one of siblings) one.finishAtMs = this.#nowMs() + holdMs;
       const message = `the stale rows of ${topic} cannot be removed: ${messageOf(error)}`;
       await this.#repairs.warn(topic, { id: 'repair', message, steps: error instanceof CopyError ? error.steps : [] });

@@ -1,4 +1,5 @@
 import { Client, type ClientLogger } from '@naru/client';
+import { Lifetime, ReturnedGeneratorError } from '@naru/client/internal';
 import { taskPlan } from '../plugins/inspection.ts';
 import type { Secrets } from '../plugins/secrets.ts';
 import { TaskGaps } from '../repairs/task-gaps.ts';
@@ -27,7 +28,8 @@ export interface LocalRun extends TaskRun {
 /** Runs a task once in the calling thread. */
 export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment): LocalRun {
   const { runtime, settings, connection } = environment;
-  const control = new Control(runtime.timers, settings['task.shutdown.graceful.timeout.ms'], (error) =>
+  const lifetime = new Lifetime(runtime.timers);
+  const control = new Control(lifetime, runtime.timers, settings['task.shutdown.graceful.timeout.ms'], (error) =>
     host.log('info', { err: secrets.error(error) }, 'a call failed while the task was ending'),
   );
   const topics = new Set<string>();
@@ -36,7 +38,7 @@ export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment
 
   const work = async (): Promise<void> => {
     const planned = await taskPlan(spec.config, spec.task, environment);
-    if (control.isStopping) return;
+    if (lifetime.isClosing) return;
     const { plan } = planned;
     secrets = planned.secrets;
     const log = secrets.logger(loggerOf(host));
@@ -44,12 +46,12 @@ export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment
     client = new Client({ ...connection, runtime, logger: log });
     const { connector, task, taskCount, counters } = spec;
     const { config, properties } = plan;
-    const clock = taskClock(runtime, control.signal);
+    const signal = lifetime.aborted;
+    const clock = taskClock(runtime, signal);
     const gauge = gaugeSetter(host);
-    const parts = { spec, host, control, environment, secrets, log };
+    const parts = { spec, host, control, lifetime, environment, secrets, log };
     const gaps = new TaskGaps(parts, plan.type === 'sink');
     const warnings = taskWarnings(parts, gaps);
-    const { signal } = control;
     const scope: Omit<TaskScope, 'plan'> = {
       ...parts,
       client,
@@ -72,15 +74,15 @@ export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment
       .catch((error) => control.fail(error))
       .then(() => {
         control.stop();
-        control.abort();
+        lifetime.abort();
         return client?.close({ timeoutMs: settings['task.shutdown.graceful.timeout.ms'] });
       })
       .catch(() => {});
-    if (await Promise.race([finished.then(() => false), control.expired.then(() => true)])) {
+    if (await Promise.race([finished.then(() => false), lifetime.expired.then(() => true)])) {
       host.log('warn', {}, 'the task has not stopped within task.shutdown.graceful.timeout.ms and is abandoned');
       client?.close({ timeoutMs: 0 }).catch(() => {});
     }
-    control.dispose();
+    lifetime.end();
     return control.failure && failureOf(control.failure.error, secrets);
   };
 
@@ -96,7 +98,8 @@ export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment
 }
 
 function failureOf(error: unknown, secrets: Secrets): TaskFailure {
-  const restart = error instanceof FinalError ? 'never' : isRetriable(error) ? 'always' : 'limited';
+  const isFinal = error instanceof FinalError || error instanceof ReturnedGeneratorError;
+  const restart = isFinal ? 'never' : isRetriable(error) ? 'always' : 'limited';
   return { error: secrets.error(error), restart, isOfRecord: error instanceof RecordFailure };
 }
 

@@ -1,8 +1,18 @@
 import type { ConsumerRecord } from '@naru/client';
-import type { SinkRecord } from '../api/record.ts';
+import { partitionKey } from '../api/partition-key.ts';
+import type { SinkRecord, TopicOffset } from '../api/record.ts';
 import type { Origin } from './dead-letters.ts';
 import { copyOfRecord } from './own-copies.ts';
 import type { Pipeline } from './pipeline.ts';
+
+/** Returns the offset after the last record of each partition. */
+export function endsOf(records: readonly TopicOffset[]): TopicOffset[] {
+  const lasts = records.filter(
+    ({ topic, partition }, i) => records[i + 1]?.partition !== partition || records[i + 1]?.topic !== topic,
+  );
+  const ends = new Map(lasts.map((last) => [partitionKey(last), last]));
+  return Array.from(ends.values(), ({ topic, partition, offset }) => ({ topic, partition, offset: offset + 1n }));
+}
 
 /** The records of one `put`, through all its attempts. */
 export class SinkCall {

@@ -41,14 +41,14 @@ export class SinkRepairs {
 
   /** Never fails. A sink that learns of a repair late returns to its start. */
   refresh(): Promise<void> {
-    const { log, control } = this.#scope;
+    const { log, lifetime } = this.#scope;
     this.#log ??= new RepairLog(this.#scope);
     this.#reading ??= this.#log
       .latest()
       .then((repairs) => {
         this.#announced = repairs;
       })
-      .catch((err) => void (control.isStopping || log.warn({ err }, 'the announced repairs could not be read')))
+      .catch((err) => void (lifetime.isClosing || log.warn({ err }, 'the announced repairs could not be read')))
       .finally(() => {
         this.#reading = undefined;
       });

@@ -1,4 +1,4 @@
-import type { Consumer, TopicPartition } from '@naru/client';
+import type { Consumer } from '@naru/client';
 import { partitionKey } from '../api/partition-key.ts';
 import type { TopicOffset } from '../api/record.ts';
 import type { SinkPlan } from '../plugins/plan.ts';
@@ -14,8 +14,6 @@ export class SinkRetention {
   readonly #consumer: Consumer;
   readonly #scope: TaskScope<SinkPlan>;
   readonly #resets = new Map<string, Reset>();
-  /** The positions that need no commit. */
-  #seen = new Map<string, bigint>();
 
   constructor(consumer: Consumer, scope: TaskScope<SinkPlan>) {
     this.#consumer = consumer;
@@ -26,12 +24,9 @@ export class SinkRetention {
     });
   }
 
-  get hasResets(): boolean {
-    return this.#resets.size > 0;
-  }
-
-  /** Must precede the delivery of the polled records. */
+  /** Stores the gaps. It must follow the reading of a position, and precede its commit or a delivery from there. */
   async report(): Promise<void> {
+    if (this.#resets.size === 0) return;
     const { plan, context } = this.#scope;
     const policy = plan.clients.consumer['auto.offset.reset'] ?? 'earliest';
     const resets = [...this.#resets.values()];
@@ -51,25 +46,7 @@ export class SinkRetention {
         steps: [{ kind: 'manual', text: 'Write the records again, and raise the retention of their topic.' }],
       });
     }
-  }
-
-  onCommitted(offsets: readonly TopicOffset[]): void {
-    for (const one of offsets) this.#seen.set(partitionKey(one), one.offset);
-  }
-
-  /**
-   * Returns the positions of idle partitions that are beyond their committed offsets. Only transaction markers and
-   * aborted records are in between, whose deletion would otherwise look like a loss at the next start.
-   */
-  async pastMarkers(idle: readonly TopicPartition[]): Promise<TopicOffset[]> {
-    const positions: TopicOffset[] = [];
-    // The position of a partition without a lag may be unknown, and waiting for it would delay the others.
-    for (const { topic, partition } of idle.filter((one) => this.#consumer.currentLag(one) === 0n))
-      positions.push({ topic, partition, offset: await this.#consumer.position({ topic, partition }) });
-    const moved = positions.filter((one) => this.#seen.get(partitionKey(one)) !== one.offset);
-    const timeoutMs = this.#scope.environment.settings['offset.flush.timeout.ms'];
-    const committed = moved.length > 0 ? await this.#consumer.committed(moved, { timeoutMs }) : [];
-    this.#seen = new Map(positions.map((one) => [partitionKey(one), one.offset]));
-    return this.hasResets ? [] : moved.filter(({ offset }, i) => offset > (committed[i]?.offset ?? offset));
+    // A sink that stores offsets in its target may pass the gap with its next write.
+    await this.#scope.storeGaps();
   }
 }

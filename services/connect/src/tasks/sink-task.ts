@@ -1,31 +1,23 @@
 import { setMaxListeners } from 'node:events';
-import {
-  CommitFailedError,
-  type Consumer,
-  type ConsumerRecord,
-  clientSettings,
-  RebalanceInProgressError,
-  type TopicPartition,
-} from '@naru/client';
-import { isObservable, ObservableResults } from '@naru/client/internal';
-import type { Awaitable } from '../api/connector.ts';
+import { type Consumer, type ConsumerRecord, clientSettings, type TopicPartition } from '@naru/client';
+import type { Awaitable, TargetOffset } from '../api/connector.ts';
 import { consumedValue } from '../api/consumed-value.ts';
 import { RetriableError } from '../api/errors.ts';
 import { type KeyedContext, type KeyedTask, keyed } from '../api/keyed-sink.ts';
 import { partitionKey } from '../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../api/record.ts';
+import { isOffset, resultOf } from '../plugins/call-results.ts';
 import type { SinkPlan } from '../plugins/plan.ts';
 import { connectionOf } from '../worker/task-settings.ts';
 import { interrupted } from './control.ts';
 import { DeadLetters, Origin } from './dead-letters.ts';
 import { KeyedDelivery } from './keyed-delivery.ts';
 import { createPipeline, isPromise, type Pipeline, StageFailure } from './pipeline.ts';
-import { SinkCall } from './sink-call.ts';
+import { endsOf, SinkCall } from './sink-call.ts';
 import { confirmMembership } from './sink-claims.ts';
-import { endsOf, SinkOffsets } from './sink-offsets.ts';
 import { SinkPace } from './sink-pace.ts';
 import { SinkRetention } from './sink-retention.ts';
-import { counter, isRetriable, sinkGroupId, type TaskScope } from './task.ts';
+import { counter, FinalError, isRetriable, sinkGroupId, type TaskScope } from './task.ts';
 import { taskClock } from './task-clock.ts';
 import { Tolerance } from './tolerance.ts';
 import { recreatedTopic, withTopicIds } from './topics.ts';
@@ -52,19 +44,17 @@ export async function runSink(scope: TaskScope<SinkPlan>): Promise<void> {
 /**
  * One loop polls, converts, calls the sink and commits. Rebalances take place inside of a poll, so no calls of the sink
  * overlap. While a call is retried, the loop polls with all partitions paused: the member stays in its group, and holds
- * no more than the current batch.
+ * no more than the current batch. The consumer's progress records what is finished.
  */
 class SinkRun {
   readonly #scope: TaskScope<SinkPlan>;
   readonly #deadLetters: DeadLetters | undefined;
   readonly #tolerance: Tolerance;
   readonly #consumer: Consumer;
-  readonly #offsets = new SinkOffsets();
   readonly #pace: SinkPace;
   readonly #retention: SinkRetention;
-  readonly #observables: ObservableResults;
-  /** The partitions whose start position may have to be committed. */
-  readonly #unstarted = new Map<string, TopicPartition & { hasPosition: boolean }>();
+  /** The end of the last `put` of each partition. A position before it shows that the topic was replaced. */
+  readonly #ends = new Map<string, TopicOffset>();
   #pipeline: Pipeline;
   #task!: KeyedTask;
   #taskLife = new AbortController();
@@ -77,7 +67,6 @@ class SinkRun {
   #revocations = 0;
   #isWaiting = false;
   #isPaused = false;
-  #isClosed = false;
   /** Whether a failed `flush` may have dropped records. Nothing is committed until they are delivered again. */
   #isInDoubt = false;
   #failedFlushes = 0;
@@ -92,7 +81,6 @@ class SinkRun {
     this.#pipeline = pipeline;
     const interval = 'max.poll.interval.ms';
     this.#pace = new SinkPace(Number(plan.clients.consumer[interval] ?? clientSettings.consumer[interval].default));
-    this.#observables = new ObservableResults(scope.log, () => this.#nowMs());
     this.#tolerance = new Tolerance(scope, (delayMs) => this.#waitInGroup(delayMs));
     this.#consumer = client.consumer({
       'client.id': `connector-consumer-${spec.connector}-${spec.task}`,
@@ -104,18 +92,19 @@ class SinkRun {
       'group.id': sinkGroupId(spec.connector, plan.clients),
       'enable.auto.commit': false,
     });
+    this.#consumer.finishInRanges();
     this.#retention = new SinkRetention(this.#consumer, scope);
   }
 
   async run(): Promise<void> {
-    const { plan, control, host } = this.#scope;
+    const { plan, control, lifetime, host } = this.#scope;
     this.#scheduleCommit();
     await this.#startTask();
     if (this.#scope.spec.suspects && !this.#task.isRepeatable) this.#searchStepsLeft = searchSteps;
     const guarded = (work: Promise<unknown>): Promise<unknown> => work.catch((error) => control.fail(error));
     const unlessClosed = (listener: (partitions: readonly TopicPartition[]) => Promise<void>) => {
       return async (partitions: readonly TopicPartition[]) =>
-        void (this.#isClosed || (await guarded(listener(partitions))));
+        void (this.#consumer.isClosing || (await guarded(listener(partitions))));
     };
     this.#consumer.subscribe(plan.subscription, {
       onPartitionsAssigned: unlessClosed((partitions) => this.#open(partitions)),
@@ -124,9 +113,8 @@ class SinkRun {
     });
     host.onEvent('started');
     await guarded(this.#loop());
-    this.#isClosed = true;
     await guarded(this.#close(this.#consumer.assignment(), true));
-    control.abort();
+    lifetime.abort();
     // The group should not wait for the session to expire if the sink does not stop.
     const left = this.#consumer.close();
     await Promise.all([left, this.#stopTask()]);
@@ -137,11 +125,10 @@ class SinkRun {
       consumer: this.#consumer,
       positionOf: (partition) => this.#positionOf(partition),
       moveTo: (next, keepsEarlier) => this.#moveTo(next, keepsEarlier),
-      pass: (positions) => this.#offsets.advance(positions),
       applyPause: () => this.#applyPause(),
     });
     this.#taskLife = new AbortController();
-    const signal = AbortSignal.any([this.#scope.control.signal, this.#taskLife.signal]);
+    const signal = AbortSignal.any([this.#scope.lifetime.aborted, this.#taskLife.signal]);
     setMaxListeners(0, signal);
     const context: KeyedContext<SinkPlan['config']> = {
       ...this.#scope.context,
@@ -166,36 +153,41 @@ class SinkRun {
     this.#task = { put() {} };
     this.#taskLife.abort();
     try {
-      await task.stop?.();
+      await resultOf(task.stop?.(), 'stop');
     } catch (err) {
       this.#scope.log.warn({ err }, 'the task could not release its resources');
     }
   }
 
   async #loop(): Promise<void> {
-    const { control, host, spec } = this.#scope;
+    const { control, lifetime, host, plan, spec } = this.#scope;
+    const startsByTime = (plan.clients.consumer['auto.offset.reset'] ?? 'earliest') !== 'earliest';
     let hasDelivered = false;
-    while (!control.isStopping) {
+    while (!lifetime.isClosing) {
       try {
         if (control.isPaused) this.#unread();
         const waitMs = Math.min(idleMs, this.#keyed?.pollMs ?? idleMs, this.#commitAtMs - this.#nowMs());
         if (this.#batch.length === 0) this.#batch = await this.#poll(this.#isInDoubt ? 0 : Math.max(1, waitMs));
         else if (this.#nowMs() - this.#polledAtMs > idleMs) await this.#waitInGroup(0);
-        // A sink that keeps a copy has a warning of its own, which ends with a repair.
-        if (this.#retention.hasResets && !this.#keepsCopy) await this.#retrying(() => this.#reportResets());
-        if (this.#unstarted.size > 0) await this.#retrying(() => this.#commitStarts());
-        if (control.isStopping) return;
+        await this.#retrying(() => this.#reportResets());
+        // Without a committed offset, the next start would skip the records that arrive until then.
+        const starts = startsByTime ? this.#finished((one) => this.#consumer.knownCommitted(one) === undefined) : [];
+        if (starts.length > 0) await this.#retrying(() => this.#keyed?.claim(starts) ?? this.#commitOffsets(starts));
+        const isIdle = this.#batch.length === 0;
+        if (lifetime.isClosing) return;
         if (this.#isInDoubt) await this.#redeliver();
         else if (this.#batch.length > 0) {
           await this.#deliverNext();
           if (!hasDelivered && !control.hasFailed && this.#batch.length === 0) host.onEvent('delivered');
           hasDelivered ||= this.#batch.length === 0;
-        } else if (this.#task.idle !== undefined && !control.isPaused) await this.#retrying(() => this.#task.idle?.());
-        if (this.#keyed && !control.isPaused && !control.isStopping)
+        } else if (this.#task.idle !== undefined && !control.isPaused)
+          await this.#retrying(() => this.#resultOf(this.#task.idle?.(), 'idle'));
+        if (this.#keyed && !control.isPaused && !lifetime.isClosing)
           await this.#retrying(() => this.#keyed?.maintain());
         const isFull = (spec.counters[counter.uncommitted] as number) >= this.#pace.unflushedMax;
-        if (isFull || this.#nowMs() >= this.#commitAtMs) await this.#commitPatiently().then(() => this.#passMarkers());
-        if (this.#batch.length === 0 && this.#offsets.uncommitted.length === 0) this.#scope.count(counter.idleRounds);
+        if (isFull || this.#nowMs() >= this.#commitAtMs) await this.#commitPatiently();
+        if (isIdle && !this.#holdsRecords && (await this.#uncommitted()).length === 0)
+          this.#scope.count(counter.idleRounds);
       } catch (error) {
         if (error !== interrupted) throw error;
         // The status still has the error of the abandoned retries.
@@ -204,27 +196,31 @@ class SinkRun {
     }
   }
 
-  get #keepsCopy(): boolean {
-    return this.#keyed !== undefined && this.#task.copyOf !== undefined;
+  #resultOf(call: unknown, method: string): Promise<unknown> {
+    return resultOf(call, method, this.#scope.lifetime.aborted);
   }
 
-  /** A sink that stores offsets in its target may pass the gap with its next write. */
+  /** A sink that keeps a copy has a warning of its own, which ends with a repair. */
   async #reportResets(): Promise<void> {
-    await this.#retention.report();
-    await this.#scope.storeGaps();
+    if (this.#keyed === undefined || this.#task.copyOf === undefined) await this.#retention.report();
   }
 
-  async #passMarkers(): Promise<void> {
-    if (this.#batch.length > 0 || this.#keepsCopy || this.#isInDoubt || this.#scope.control.isStopping) return;
-    const busy = new Set(this.#offsets.uncommitted.map(partitionKey));
-    const idle = this.#consumer.assignment().filter((one) => !busy.has(partitionKey(one)));
-    try {
-      const offsets = await this.#retention.pastMarkers(idle);
-      const timeoutMs = this.#scope.environment.settings['offset.flush.timeout.ms'];
-      if (offsets.length > 0) await this.#consumer.commitSync(this.#keyed?.stamp(offsets) ?? offsets, { timeoutMs });
-    } catch (err) {
-      this.#scope.log.debug({ err }, 'the offsets after transaction markers were not committed');
-    }
+  /** Whether delivered records are unfinished. It requires an empty `#batch`. */
+  get #holdsRecords(): boolean {
+    return this.#finished().some((one) => one.offset < this.#consumer.progressOf(one)!.next.offset);
+  }
+
+  /** Returns how far the assigned partitions are finished. Those without a position do not delay the others. */
+  #finished(selects: (partition: TopicPartition) => boolean = () => true): TopicOffset[] {
+    return this.#consumer.assignment().flatMap((one) => {
+      const mark = selects(one) ? this.#consumer.progressOf(one)?.toCommit : undefined;
+      return mark === undefined ? [] : { ...one, offset: mark.offset };
+    });
+  }
+
+  /** Finishes the delivered records before these offsets. */
+  #finish(offsets: readonly TopicOffset[]): void {
+    for (const one of this.#keyed?.written(offsets) ?? offsets) this.#consumer.progressOf(one)?.finish(one.offset);
   }
 
   async #poll(timeoutMs: number): Promise<readonly ConsumerRecord[]> {
@@ -267,7 +263,9 @@ class SinkRun {
   }
 
   async #positionOf(partition: TopicPartition): Promise<bigint> {
-    return this.#firstOf(partition)?.offset ?? this.#consumer.position(partition);
+    const offset = this.#firstOf(partition)?.offset ?? (await this.#consumer.position(partition));
+    await this.#reportResets();
+    return offset;
   }
 
   #moveTo({ topic, partition, offset }: TopicOffset, keepsEarlier: boolean): void {
@@ -276,8 +274,11 @@ class SinkRun {
       (one) => one.partition !== partition || one.topic !== topic || (keepsEarlier && one.offset < offset),
     );
     this.#consumer.seek(next, offset);
-    this.#offsets.forget([next]);
-    this.#offsets.set({ ...next, offset: this.#firstOf(next)?.offset ?? offset });
+    const end = { ...next, offset: this.#firstOf(next)?.offset ?? offset };
+    this.#finish([end]);
+    // A stored offset may be beyond the end of the log, and must not count as delivered.
+    if (keepsEarlier) this.#ends.set(partitionKey(end), end);
+    else this.#ends.delete(partitionKey(end));
   }
 
   #noteActivity(): void {
@@ -290,29 +291,23 @@ class SinkRun {
    * That commits the earlier records, which a sink that buffers may not have written. Returns false as `write` does.
    */
   async #put(call: SinkCall, ends: readonly TopicOffset[]): Promise<boolean> {
-    const { control, context, environment } = this.#scope;
+    const { lifetime, environment } = this.#scope;
     this.#noteActivity();
     if (this.#hasStalled && this.#task.flush === undefined) {
       const positions = ends.map((end) => ({ ...end, offset: this.#firstOf(end)!.offset }));
       await confirmMembership(this.#consumer, this.#keyed?.stamp(positions) ?? positions);
       this.#hasStalled = false;
     }
-    if (control.isStopping) throw interrupted;
+    if (lifetime.isClosing) throw interrupted;
     if (this.#keyed) return this.#keyed.write(call.records, ends);
     if (call.records.length === 0) return true;
     const watch = (): void => call.watch(() => this.#consumer.noteActive());
     const timer = environment.runtime.timers.after(this.#pace.intervalMs / 4, watch);
-    let result: unknown;
     try {
-      result = await this.#task.put(call.records.slice());
+      await this.#resultOf(this.#task.put(call.records.slice()), 'put');
     } finally {
       timer.cancel();
     }
-    if (!isObservable(result)) return true;
-    const isFirst = this.#observables.reason === undefined;
-    this.#observables.check(result, 'put');
-    const steps = [{ kind: 'manual', text: 'Correct the sink, reset its offsets, and dismiss this warning.' }] as const;
-    if (isFirst) await context.warnings?.raise({ id: 'observable', message: `${this.#observables.reason}`, steps });
     return true;
   }
 
@@ -321,11 +316,10 @@ class SinkRun {
    * permanent error, so that further restarts do not write the others again.
    */
   async #deliverNext(): Promise<void> {
-    const rewound = (this.#task.open || this.#keyed) && this.#offsets.firstRewound(this.#batch);
+    const rewound = (this.#task.open || this.#keyed) && this.#batch.find((_, index) => this.#isRewound(index));
     if (rewound !== undefined) {
-      // The restart gives `open` the id of the new topic.
-      this.#offsets.forget([rewound]);
-      await this.#consumer.commitSync([{ topic: rewound.topic, partition: rewound.partition, offset: rewound.offset }]);
+      // The commit ends the lineage, and the restart gives `open` the id of the new topic.
+      await this.#consumer.commitSync(this.#finished((one) => partitionKey(one) === partitionKey(rewound)));
       throw new RetriableError(`the topic ${rewound.topic} was created again or truncated`);
     }
     const isSearching = this.#searchStepsLeft-- > 0;
@@ -337,9 +331,15 @@ class SinkRun {
     await this.#deliver(this.#batch.slice(0, Math.max(1, Math.ceil(size) || 1)));
   }
 
+  #isRewound(index: number): boolean {
+    const [previous, record] = [this.#batch[Math.max(0, index - 1)]!, this.#batch[index]!];
+    if (index > 0 && previous.partition === record.partition && previous.topic === record.topic) return false;
+    return record.offset < (this.#ends.get(partitionKey(record))?.offset ?? 0n);
+  }
+
   /** Delivers the first records of `#batch`. If one is not tolerated, those before it are delivered and committed. */
   async #deliver(batch: readonly ConsumerRecord[]): Promise<void> {
-    const { control, context, plan, spec } = this.#scope;
+    const { control, lifetime, context, plan, spec } = this.#scope;
     const { counters } = spec;
     const [call, startMs, retries] = [new SinkCall(this.#pipeline), this.#nowMs(), counters[counter.retries]];
     // After a cast, the consumed text no longer tells the type of a number.
@@ -354,7 +354,7 @@ class SinkRun {
     for (; count < batch.length; count++) {
       const turn = context.clock.yield();
       if (turn !== undefined) await turn.then(() => this.#consumer.noteActive());
-      if (control.isStopping) throw interrupted;
+      if (lifetime.isClosing) throw interrupted;
       const raw = batch[count] as ConsumerRecord;
       let result = this.#tolerance.attempt(decode, raw);
       if (isPromise(result)) result = await result;
@@ -381,10 +381,13 @@ class SinkRun {
     // The sink may have caught the error of `errors.report`, or of an aborted call.
     if (control.hasFailed) return;
     this.#scope.count(counter.written, call.records.length);
-    this.#offsets.advance(ends);
+    for (const end of ends) this.#ends.set(partitionKey(end), end);
     for (const { topic } of ends) this.#scope.useTopic(topic);
-    this.#batch = this.#batch.slice(batch.length);
-    if (this.#task.flush === undefined) counters[counter.uncommitted] = 0;
+    this.#batch = this.#batch.slice(count);
+    if (this.#task.flush === undefined) {
+      this.#finish(ends);
+      counters[counter.uncommitted] = 0;
+    }
     if (refusal === undefined) return;
     await this.#commit();
     throw refusal;
@@ -404,10 +407,10 @@ class SinkRun {
   }
 
   #report({ origin }: SinkRecord, error: unknown): void {
-    const { plan, control } = this.#scope;
+    const { plan, control, lifetime } = this.#scope;
     // The shutdown may have caused the failure. The abort prevents the commit, even if the sink catches its error.
-    if (control.isStopping) control.abort();
-    control.signal.throwIfAborted();
+    if (lifetime.onFailure(true) === 'release') lifetime.abort();
+    lifetime.aborted.throwIfAborted();
     try {
       this.#skip(origin, new StageFailure({ stage: 'TASK_PUT', plugin: plan.common['connector.class'] }, error));
     } catch (refusal) {
@@ -430,10 +433,10 @@ class SinkRun {
   }
 
   async #waitInGroup(delayMs: number): Promise<void> {
-    const { control } = this.#scope;
+    const { control, lifetime } = this.#scope;
     const revocations = this.#revocations;
     const untilMs = this.#nowMs() + delayMs;
-    const isInterrupted = (): boolean => control.isStopping || this.#revocations !== revocations;
+    const isInterrupted = (): boolean => lifetime.isClosing || this.#revocations !== revocations;
     this.#isWaiting = true;
     this.#applyPause();
     while (!isInterrupted()) {
@@ -443,29 +446,6 @@ class SinkRun {
     this.#isWaiting = false;
     this.#applyPause();
     if (isInterrupted()) throw interrupted;
-  }
-
-  #awaitStart({ topic, partition }: TopicPartition): void {
-    const start = { topic, partition, hasPosition: false };
-    this.#unstarted.set(partitionKey(start), start);
-    // The lag is known only after the first fetch, which a stop may precede. A poll reports the errors.
-    this.#consumer.position(start).then(
-      () => Object.assign(start, { hasPosition: true }),
-      () => {},
-    );
-  }
-
-  /** Without a committed offset, `auto.offset.reset` would skip the records that arrive before the next start. */
-  async #commitStarts(): Promise<void> {
-    // Waiting for a partition without a leader would delay the others.
-    const known: TopicOffset[] = [];
-    for (const { hasPosition, ...one } of this.#unstarted.values())
-      if (hasPosition || this.#consumer.currentLag(one) !== undefined)
-        known.push({ ...one, offset: await this.#positionOf(one) });
-    const committed = known.length > 0 ? await this.#consumer.committed(known) : [];
-    const starts = known.filter((_, i) => committed[i]?.offset === undefined);
-    if (starts.length > 0) await (this.#keyed?.claim(starts) ?? confirmMembership(this.#consumer, starts));
-    for (const one of known) this.#unstarted.delete(partitionKey(one));
   }
 
   async #commitPatiently(): Promise<void> {
@@ -486,27 +466,27 @@ class SinkRun {
    */
   async #redeliver(): Promise<void> {
     const { plan, log } = this.#scope;
-    const [partitions, { uncommitted }] = [this.#consumer.assignment(), this.#offsets];
+    const partitions = this.#consumer.assignment();
     if (Number.isInteger(Math.log2(this.#failedFlushes || 1)))
       log.warn({}, 'delivering the records of a failed flush again');
+    // The first unfinished record is known only with the position, which a reset may have removed.
+    for (const end of this.#ends.values()) await this.#consumer.position(end);
+    const unfinished = this.#finished((one) => this.#ends.has(partitionKey(one)));
     await this.#close(partitions, false);
-    for (const one of uncommitted.length > 0 ? await this.#consumer.committed(uncommitted) : []) {
-      if (one.offset === undefined) this.#consumer.seekToBeginning([one]);
-      else this.#consumer.seek(one, one.offset);
-    }
+    for (const one of unfinished) this.#consumer.seek(one, one.offset);
     this.#pipeline = await createPipeline(plan, log, this.#scope.context.warnings);
     if (this.#failedFlushes <= replacementsMax) await this.#stopTask().then(() => this.#startTask());
     this.#isInDoubt = false;
     await this.#open(partitions);
   }
 
-  /** Returns the offsets that the sink has made durable. */
-  async #flush(): Promise<TopicOffset[]> {
-    const { plan, spec, host, log } = this.#scope;
+  /** Finishes the records that the sink has made durable. Its offsets count only as far as it has received records. */
+  async #flush(): Promise<void> {
+    const { control, plan, spec, host, log } = this.#scope;
     const startMs = this.#nowMs();
     let flushed: unknown;
     try {
-      flushed = await this.#task.flush?.();
+      flushed = (await this.#resultOf(this.#task.flush?.(), 'flush')) ?? [...this.#ends.values()];
     } catch (error) {
       const keepsRecords = plan.sink['flush.keeps.records'];
       this.#isInDoubt = keepsRecords === false;
@@ -515,60 +495,75 @@ class SinkRun {
         log.warn({}, 'flush is repeated; if the sink has dropped its records, set flush.keeps.records=false');
       throw error;
     }
-    if (this.#isInDoubt) return [];
+    if (this.#isInDoubt) return;
     if (this.#failedFlushes > 0) host.onEvent('delivered');
     this.#failedFlushes = 0;
     this.#pace.noteFlush(spec.counters[counter.uncommitted] as number, this.#nowMs() - startMs);
-    return this.#offsets.toCommit(flushed ?? undefined);
+    // Each restart would write the same records again.
+    if (!(Array.isArray(flushed) && flushed.every(isOffset)))
+      throw new FinalError('flush must return nothing, or an array of { topic, partition, offset }; correct the sink');
+    if (control.hasFailed) return;
+    for (const wanted of flushed as TopicOffset[]) {
+      const end = this.#ends.get(partitionKey(wanted));
+      if (end === undefined) continue;
+      const offset = wanted.offset < end.offset ? BigInt(wanted.offset) : end.offset;
+      // The end may be that of a replaced topic.
+      if (offset <= (this.#firstOf(end)?.offset ?? offset)) this.#finish([{ ...end, offset }]);
+    }
+  }
+
+  async #uncommitted(): Promise<TopicOffset[]> {
+    const offsets = (await this.#keyed?.committable(this.#finished())) ?? this.#finished();
+    return offsets.filter((one) => one.offset !== this.#consumer.knownCommitted(one));
   }
 
   /** Throws the errors of the sink. A commit that the group refuses for now is repeated later. */
   async #commit(): Promise<void> {
-    const { control, environment, log } = this.#scope;
+    const { control, plan, spec, log } = this.#scope;
     this.#scheduleCommit();
+    const isUnfinished = (end: TopicOffset): boolean =>
+      (this.#consumer.progressOf(end)?.toCommit?.offset ?? -1n) < end.offset;
     // After a failure, it is unknown which of its records a buffering sink still has.
-    const mayFlush = (): boolean => !control.hasFailed || this.#task.flush === undefined;
-    if (this.#offsets.uncommitted.length === 0 || !mayFlush()) return;
-    const flushed = await this.#flush();
-    const offsets = this.#keyed?.stamp(flushed) ?? flushed;
-    await this.#storeLosses();
-    if (!mayFlush()) return;
-    const holdMs = offsets.length === 0 ? this.#scope.plan.sink['standstill.hold.timeout.ms'] : 0;
-    this.#scope.spec.counters[counter.holdMs] = holdMs;
-    if (offsets.length === 0) return this.#scope.count(counter.settled);
-    if (!control.hasFailed) this.#scope.spec.counters[counter.uncommitted] = 0;
+    const mustFlush = !control.hasFailed && [...this.#ends.values()].some(isUnfinished);
+    if (mustFlush) await this.#flush();
+    if (control.hasFailed && this.#task.flush !== undefined) return;
+    const offsets = await this.#uncommitted();
+    const isHolding = mustFlush && offsets.length === 0 && this.#task.flush !== undefined;
+    spec.counters[counter.holdMs] = isHolding ? plan.sink['standstill.hold.timeout.ms'] : 0;
+    if (offsets.length === 0) return this.#scope.count(counter.settled, Number(mustFlush));
+    if (!control.hasFailed) spec.counters[counter.uncommitted] = 0;
     try {
-      await this.#consumer.commitSync(offsets, { timeoutMs: environment.settings['offset.flush.timeout.ms'] });
-      this.#offsets.onCommitted(offsets);
-      this.#retention.onCommitted(offsets);
-      this.#scope.count(counter.commits);
-      this.#scope.count(counter.advances);
-      this.#scope.count(counter.settled);
+      await this.#commitOffsets(offsets);
+      for (const index of [counter.commits, counter.advances, counter.settled]) this.#scope.count(index);
     } catch (err) {
-      if (!(isRetriable(err) || err instanceof CommitFailedError || err instanceof RebalanceInProgressError)) throw err;
+      if (!isRetriable(err)) throw err;
       log.warn({ err }, 'offsets were not committed; the next commit includes them');
     }
   }
 
+  async #commitOffsets(offsets: readonly TopicOffset[]): Promise<void> {
+    const timeoutMs = this.#scope.environment.settings['offset.flush.timeout.ms'];
+    await this.#reportResets();
+    await this.#storeLosses();
+    await confirmMembership(this.#consumer, offsets, { timeoutMs });
+  }
+
   async #open(partitions: readonly TopicPartition[]): Promise<void> {
     this.#applyPause();
-    const { control, client, plan, environment } = this.#scope;
-    if ((plan.clients.consumer['auto.offset.reset'] ?? 'earliest') !== 'earliest')
-      for (const one of partitions) this.#awaitStart(one);
-    if (partitions.length === 0 || control.isStopping || !(this.#task.open || this.#keyed)) return;
+    const { lifetime, client, plan, environment } = this.#scope;
+    if (partitions.length === 0 || lifetime.isClosing || !(this.#task.open || this.#keyed)) return;
     // The consumer's user may describe its topics, whereas the worker's user may have no access to them.
     const admin = client.admin(connectionOf({ ...environment.connection, ...plan.clients.consumer }));
     const assigned = await withTopicIds(admin, partitions).finally(() => admin.close());
     const added = new Map(assigned.map((one) => [partitionKey(one), one.topicId]));
     this.#keyed?.open(assigned);
-    for (const next of (await this.#task.open?.(assigned)) ?? []) {
+    const stored = (await this.#resultOf(this.#task.open?.(assigned), 'open')) as TargetOffset[] | undefined;
+    for (const next of stored ?? []) {
       if (!added.has(partitionKey(next))) continue;
       const topicId = added.get(partitionKey(next));
       if (next.topicId && topicId && next.topicId !== topicId) throw recreatedTopic(next);
       this.#consumer.seek(next, next.offset);
-      const stored = { topic: next.topic, partition: next.partition, offset: BigInt(next.offset) };
-      this.#offsets.set(stored);
-      this.#keyed?.resumeAt(stored);
+      this.#keyed?.resumeAt({ topic: next.topic, partition: next.partition, offset: BigInt(next.offset) });
     }
   }
 
@@ -582,11 +577,10 @@ class SinkRun {
       if (!isRetriable(err)) throw err;
       this.#scope.log.warn({ err }, 'the sink could not flush; the records since the last commit will be read again');
     } finally {
-      this.#offsets.forget(partitions);
-      for (const one of partitions) this.#unstarted.delete(partitionKey(one));
+      for (const one of partitions) this.#ends.delete(partitionKey(one));
       this.#keyed?.close(partitions);
     }
-    await this.#task.close?.(structuredClone(partitions));
+    await this.#resultOf(this.#task.close?.(structuredClone(partitions)), 'close');
   }
 
   #scheduleCommit(): void {

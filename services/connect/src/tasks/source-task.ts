@@ -6,6 +6,7 @@ import type { SourcePosition } from '../api/record.ts';
 import { type ConnectorOffset, ConnectorOffsets, checkStorable, coalesced, isSourceFields } from '../offsets/store.ts';
 import { offsetRecord } from '../offsets/topic-store.ts';
 import { isSame, YieldedPositions } from '../offsets/yielded-positions.ts';
+import { resultOf } from '../plugins/call-results.ts';
 import type { SourcePlan } from '../plugins/plan.ts';
 import { Announcer } from '../repairs/announcer.ts';
 import type { StoredRequest } from '../repairs/notes.ts';
@@ -22,7 +23,7 @@ type Boundary = SourcePlan['source']['transaction.boundary'] | undefined;
 
 /** Runs a source task until it is stopped or fails. */
 export async function runSource(scope: TaskScope<SourcePlan>): Promise<void> {
-  const { client, plan, spec, host, environment, control } = scope;
+  const { client, plan, spec, host, environment, lifetime } = scope;
   const { settings } = environment;
   const boundary =
     settings['exactly.once.source.support'] === 'enabled' ? plan.source['transaction.boundary'] : undefined;
@@ -44,7 +45,7 @@ export async function runSource(scope: TaskScope<SourcePlan>): Promise<void> {
   }
   const stored = new ConnectorOffsets(spec.connector, await host.readOffsets());
   const requests = plan.connector.repairsTables ? (await host.readNotes()).requests : undefined;
-  if (!control.isStopping)
+  if (!lifetime.isClosing)
     await new SourceRun(scope, { pipeline, producer, stored, boundary, requests }).run(intervalMs);
 }
 
@@ -91,17 +92,17 @@ class SourceRun {
   }
 
   async run(intervalMs: number): Promise<void> {
-    const { control, host } = this.#scope;
+    const { control, lifetime, host } = this.#scope;
     const { boundary } = this.#parts;
     host.onEvent('started');
     const reading = this.#read().catch((error) => control.fail(error));
-    for (let isPaused = false; !control.isStopping; ) {
+    for (let isPaused = false; !lifetime.isClosing; ) {
       if (isPaused !== control.isPaused) host.onEvent(control.isPaused ? 'paused' : 'started');
       isPaused = control.isPaused;
       await control.wait(Math.max(1, intervalMs));
       const isBusy = this.#poll || this.#committing || this.#isInTransaction || !this.#positions.isEmpty;
       if (!isBusy) this.#scope.count(counter.settled);
-      if (!control.isStopping) this.#requestCommit();
+      if (!lifetime.isClosing) this.#requestCommit();
     }
     await this.#writing?.catch((error) => control.fail(error));
     // The connector's signal is aborted after the last commit, so that its listeners can still confirm the position.
@@ -109,12 +110,12 @@ class SourceRun {
     await (boundary === undefined || isAtBoundary ? this.#commit() : this.#committing)?.catch((error) =>
       control.fail(error),
     );
-    control.abort();
+    lifetime.abort();
     await reading;
   }
 
   async #read(): Promise<void> {
-    const { control, plan, context } = this.#scope;
+    const { control, lifetime, plan, context } = this.#scope;
     const polls = plan.connector.read({
       ...context,
       offsets: {
@@ -128,14 +129,14 @@ class SourceRun {
     });
     for await (const poll of polls) {
       try {
-        while (control.isPaused && !control.isStopping) await control.wait();
+        while (control.isPaused && !lifetime.isClosing) await control.wait();
         this.#writing = this.#writePoll(Array.isArray(poll) ? poll : [poll as SourceItem]);
         await this.#writing;
       } catch (error) {
         control.fail(error);
       }
-      if (control.isStopping) {
-        if (!control.signal.aborted) await once(control.signal, 'abort');
+      if (lifetime.isClosing) {
+        if (!lifetime.aborted.aborted) await once(lifetime.aborted, 'abort');
         return;
       }
       await context.clock.yield();
@@ -144,11 +145,11 @@ class SourceRun {
   }
 
   async #writePoll(items: readonly SourceItem[]): Promise<void> {
-    const { control, context } = this.#scope;
+    const { control, lifetime, context } = this.#scope;
     const { boundary } = this.#parts;
     while (boundary !== undefined && this.#committing !== undefined) await this.#committing;
     if (this.#guard !== undefined) await this.#guard.isCurrent();
-    if (control.isStopping) return;
+    if (lifetime.isClosing) return;
     const poll = { items, next: 0 };
     this.#poll = poll;
     // Whether the noted offsets cover all written records. Otherwise a stop completes the poll, to prevent duplicates.
@@ -157,7 +158,7 @@ class SourceRun {
       const turn = context.clock.yield();
       if (turn !== undefined) await turn;
       if (control.hasFailed) return;
-      if (control.isStopping && isCovered && !this.#positions.isSharedWith(items.slice(poll.next))) return;
+      if (lifetime.isClosing && isCovered && !this.#positions.isSharedWith(items.slice(poll.next))) return;
       const item = items[poll.next];
       if (typeof item === 'string' && Object.hasOwn(transaction, item)) {
         if (boundary === 'connector') await this.#endTransaction(item);
@@ -192,9 +193,9 @@ class SourceRun {
 
   /** Starts a commit as soon as neither a poll nor another commit is in the way. */
   #requestCommit(): void {
-    const { control } = this.#scope;
+    const { control, lifetime } = this.#scope;
     const { boundary } = this.#parts;
-    if (boundary === 'connector' || control.isStopping) return;
+    if (boundary === 'connector' || lifetime.isClosing) return;
     this.#isCommitDue = this.#committing !== undefined || (boundary !== undefined && this.#poll !== undefined);
     if (this.#isCommitDue) return;
     this.#committing = this.#commit()
@@ -210,7 +211,7 @@ class SourceRun {
     await this.#committing;
     this.#requestCommit();
     await this.#committing;
-    if (this.#scope.control.isStopping) throw interrupted;
+    if (this.#scope.lifetime.isClosing) throw interrupted;
   }
 
   async #begin(): Promise<void> {
@@ -271,8 +272,10 @@ class SourceRun {
     for (const { given, partition, offset } of positions) {
       if (offset === null) continue;
       // The store keeps these objects.
-      for (const listener of this.#listeners)
-        await listener({ partition: isSame(given, partition) ? given : { ...partition }, offset: { ...offset } });
+      for (const listener of this.#listeners) {
+        const position = { partition: isSame(given, partition) ? given : { ...partition }, offset: { ...offset } };
+        await resultOf(listener(position), 'the listener of onCommitted', this.#scope.context.signal);
+      }
     }
   }
 }

@@ -13,6 +13,7 @@ import type { Awaitable } from '../api/connector.ts';
 import { ConnectError, DataError } from '../api/errors.ts';
 import type { ConnectRecord, SourceRecord, TopicOffset } from '../api/record.ts';
 import { bytesOf } from '../api/record-bytes.ts';
+import { resultOf } from '../plugins/call-results.ts';
 import type { SourcePlan } from '../plugins/plan.ts';
 import { messageOf } from '../plugins/secrets.ts';
 import { isTopicName, topicNameProblem } from '../plugins/topic-settings.ts';
@@ -47,7 +48,7 @@ export class SourceWriter {
   #hasDelivered = false;
 
   constructor(scope: TaskScope<SourcePlan>, pipeline: Pipeline, producer: Producer, isTransactional: boolean) {
-    const { control, plan } = scope;
+    const { control, lifetime, plan } = scope;
     this.#scope = scope;
     this.#producer = producer;
     this.#encode = (record) => pipeline.encode(record, plan.source['partition.by'] === 'key.values');
@@ -56,7 +57,7 @@ export class SourceWriter {
     this.#recordBytesMax = Number(limit);
     this.tolerance = new Tolerance(scope, async (delayMs) => {
       await control.wait(delayMs);
-      if (control.isStopping) throw interrupted;
+      if (lifetime.isClosing) throw interrupted;
     });
   }
 
@@ -91,7 +92,7 @@ export class SourceWriter {
     const fail = (error: unknown): void => this.#scope.control.fail(error);
     try {
       const result: unknown = notice(written);
-      if (isPromise(result)) result.catch(fail);
+      if (typeof result === 'object') resultOf(result, 'onWritten', this.#scope.context.signal).catch(fail);
     } catch (error) {
       fail(error);
     }

@@ -1,4 +1,5 @@
 import { TopicAuthorizationError } from '@naru/client';
+import { Lifetime } from '@naru/client/internal';
 import type { Logger } from '@naru/observability';
 import { backoffMs, type Timer } from '@naru/runtime';
 import type { OffsetStore } from '../offsets/store.ts';
@@ -52,6 +53,7 @@ export class Supervisor implements RunningTask {
   restarts = 0;
   readonly #assignment: TaskAssignment;
   readonly #parts: SupervisorParts;
+  readonly #lifetime: Lifetime;
   readonly #ended: Promise<void>;
   /** The warnings that could only be logged. */
   readonly #unstored = new Set<string>();
@@ -59,7 +61,6 @@ export class Supervisor implements RunningTask {
   #probation: Timer | undefined;
   #standstill: TaskStatus['standstill'];
   #isPaused: boolean;
-  #isStopping = false;
   #wake = (): void => {};
 
   constructor(assignment: TaskAssignment, parts: SupervisorParts) {
@@ -68,6 +69,7 @@ export class Supervisor implements RunningTask {
     this.spec = { connector, task, taskCount, config, counters: new Float64Array(new SharedArrayBuffer(bytes)) };
     this.#assignment = assignment;
     this.#parts = parts;
+    this.#lifetime = new Lifetime(parts.environment.runtime.timers);
     this.#isPaused = assignment.isPaused;
     // The herder receives the first status after it has received this object.
     this.#ended = Promise.resolve().then(() => this.#supervise());
@@ -85,7 +87,7 @@ export class Supervisor implements RunningTask {
   }
 
   stop(): Promise<void> {
-    this.#isStopping = true;
+    this.#lifetime.close();
     this.#run?.command('stop');
     this.#wake();
     return this.#ended;
@@ -103,7 +105,7 @@ export class Supervisor implements RunningTask {
     let suspects = 0;
     let failures = 0;
     let sinceMs = 0;
-    while (!this.#isStopping) {
+    while (!this.#lifetime.isClosing) {
       if (this.#isPaused) {
         this.#report({ state: 'PAUSED' });
         await this.#wait();
@@ -113,8 +115,9 @@ export class Supervisor implements RunningTask {
       const before = [...counters];
       const startMs = clock.monotonicMs();
       const failure = await this.#runOnce(suspects);
-      if (this.#isStopping && failure !== undefined) log.warn({ err: failure.error }, 'the task failed as it stopped');
-      if (this.#isStopping || failure === undefined) continue;
+      if (this.#lifetime.isClosing && failure !== undefined)
+        log.warn({ err: failure.error }, 'the task failed as it stopped');
+      if (this.#lifetime.isClosing || failure === undefined) continue;
       const added = (index: number): number => (counters[index] as number) - (before[index] as number);
       const hasAdvanced = added(counter.written) > 0 && added(counter.advances) > 0;
       const wasStable = clock.monotonicMs() - startMs > stableMs;
@@ -131,7 +134,7 @@ export class Supervisor implements RunningTask {
       this.#report({ state: isFinal ? 'FAILED' : 'RESTARTING', trace, sinceMs });
       if (isFinal) {
         log.error({ err: failure.error }, 'the task has failed and will not restart by itself');
-        while (!this.#isStopping) await this.#wait();
+        while (!this.#lifetime.isClosing) await this.#wait();
       } else {
         log.error({ err: failure.error, failures, delayMs }, 'the task has failed and will restart');
         await this.#wait(delayMs);
@@ -246,7 +249,7 @@ export class Supervisor implements RunningTask {
         timer?.cancel();
         resolve();
       };
-      if (this.#isStopping) this.#wake();
+      if (this.#lifetime.isClosing) this.#wake();
     });
   }
 }

@@ -1,4 +1,5 @@
 import { type Client, type ClientLogger, RetriableError as RetriableClientError } from '@naru/client';
+import type { Lifetime } from '@naru/client/internal';
 import type { TaskContext } from '../api/connector.ts';
 import { ConnectError, RetriableError } from '../api/errors.ts';
 import type { Properties } from '../api/plugin.ts';
@@ -92,6 +93,7 @@ export interface TaskScope<P extends Plan = Plan> {
   readonly plan: P;
   readonly host: TaskHost;
   readonly control: Control;
+  readonly lifetime: Lifetime;
   readonly environment: Environment;
   readonly secrets: Secrets;
   readonly log: ClientLogger;

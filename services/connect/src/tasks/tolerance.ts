@@ -35,10 +35,10 @@ export class Tolerance {
 
   /** Counts and logs a failed record if it may be skipped. Throws otherwise. */
   skip({ at, error }: StageFailure, subject: Subject): void {
-    const { plan, log, control } = this.#scope;
+    const { plan, log, lifetime } = this.#scope;
     const { errors } = plan;
     // The shutdown may have caused the failure, so the record is read again. It cannot cause a broker's refusal.
-    if (control.isStopping && at.stage !== 'KAFKA_PRODUCE') throw interrupted;
+    if (lifetime.onFailure(true) === 'release' && at.stage !== 'KAFKA_PRODUCE') throw interrupted;
     // A converter that is refused by its registry would otherwise skip every valid record.
     if (at.stage.endsWith('CONVERTER') && error instanceof Error && error.name === 'ConnectError') throw error;
     // Neither is an outage the fault of the record at which `errors.retry.timeout` has elapsed.
