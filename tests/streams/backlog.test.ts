@@ -1,6 +1,7 @@
 // A backlog in timestamp order must lose no record on its way through repartition topics.
 
 import { silentLogger } from '@naru/client';
+import { Lifetime } from '@naru/client/internal';
 import { type KStream, StreamsBuilder, type StreamsOptions, type Topology, windows } from '@naru/streams';
 import { describe, expect, test } from 'vitest';
 import { settingsOf } from '../../services/streams/src/application/settings.ts';
@@ -136,6 +137,7 @@ test.each(['two repartitions', 'a join with a topic that is not repartitioned'] 
       topology,
       settings: settingsOf(options),
       directory: new StateDirectory({ path: undefined, processId: '0f8fad5b-d9cb-469f-a165-70867728950e' }),
+      lifetime: new Lifetime(runtime.timers),
       runtime,
       logger: { ...silentLogger, warn: (_, message) => message.includes('is rebalancing') || warnings.push(message) },
       createThread: (context) => new Worker(context),

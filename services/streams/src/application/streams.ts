@@ -1,6 +1,6 @@
-import { EventEmitter } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { Client, type ClientLogger, ConfigError, IllegalStateError } from '@naru/client';
-import { createClientRuntime } from '@naru/client/internal';
+import { createClientRuntime, Lifetime } from '@naru/client/internal';
 import { randomUuid } from '@naru/runtime';
 import { prepareTopics } from '../assignment/topics.ts';
 import { TopologyError } from '../errors.ts';
@@ -68,15 +68,14 @@ export class Streams {
   readonly #source: Topology | URL;
   /** The guarantee is final once the topology is known. */
   #settings: Settings;
+  readonly #lifetime: Lifetime;
   readonly #runtime: ThreadContext['runtime'];
   readonly #logger: ClientLogger;
   readonly #events = new EventEmitter();
   #stores: InstanceStores | undefined;
   #supervisor: Supervisor | undefined;
   /** Ends the wait for the topics that are checked and created at startup. */
-  #interruptStart: (() => void) | undefined;
   #state: StreamsState = 'created';
-  #isClosing = false;
   /** Settles when the application has stopped. */
   #ended: Promise<void> = Promise.resolve();
 
@@ -86,6 +85,7 @@ export class Streams {
     this.#source = topology;
     this.#settings = settings;
     this.#runtime = settings.client.runtime ?? createClientRuntime();
+    this.#lifetime = new Lifetime(this.#runtime.timers);
     this.#logger = new Client(settings.client).logger;
     if (settings.withoutEffect.length > 0)
       this.#logger.warn({ settings: settings.withoutEffect }, 'these settings have no effect');
@@ -196,9 +196,8 @@ export class Streams {
 
   /** Commits the processed records and stops this instance, so that other instances can take over its tasks. */
   async close({ timeoutMs = closeTimeoutMs }: StreamsCloseOptions = {}): Promise<void> {
-    this.#isClosing = true;
+    this.#lifetime.close();
     this.#supervisor?.stop(timeoutMs);
-    this.#interruptStart?.();
     await this.#ended.catch(() => {});
     if (this.#state !== 'failed') this.#become('closed');
   }
@@ -241,8 +240,8 @@ export class Streams {
     if (this.#stores === undefined) this.#adopt(topology);
     const directory = lockStateDirectory(this.#settings, randomUuid(this.#runtime.random), this.#logger);
     try {
-      if (!this.#isClosing) await this.#prepare(topology, withExports(this.#settings, module));
-      if (!this.#isClosing) await this.#supervise(topology, directory, onRunning);
+      if (!this.#lifetime.isClosing) await this.#prepare(topology, withExports(this.#settings, module));
+      if (!this.#lifetime.isClosing) await this.#supervise(topology, directory, onRunning);
     } finally {
       directory.close();
     }
@@ -250,9 +249,7 @@ export class Streams {
 
   async #prepare(topology: Topology, settings: Settings): Promise<void> {
     const client = new Client(settings.client);
-    const interrupted = new Promise<void>((resolve) => {
-      this.#interruptStart = resolve;
-    });
+    const interrupted = once(this.#lifetime.closing, 'abort');
     const prepare = async (): Promise<void> => {
       const admin = client.admin();
       await refuseRenamedTopics(client, admin, topology, settings.applicationId);
@@ -270,6 +267,7 @@ export class Streams {
       topology,
       settings,
       directory,
+      lifetime: this.#lifetime,
       runtime,
       logger,
       createThread: (around) => (source instanceof URL ? new RemoteThread(source, around) : new Worker(around)),

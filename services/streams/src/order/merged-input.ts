@@ -109,8 +109,10 @@ export class MergedInput extends TaskInput {
     return this.#read.value.some(({ time }, index) => record.timestamp > time && origin.offset >= endOf(index));
   }
 
-  override async checkpoint(): Promise<Checkpoint> {
+  /** The buffer holds records across its own seeks, so its cuts say what is finished. */
+  override checkpoint(): Checkpoint {
     const { offset, cuts } = this.#buffer.checkpoint(this.queue.length);
+    this.consumer.progressOf(this.place)?.finish(BigInt(offset));
     return { offset: this.#buffer.scanned === 0 && this.lag === undefined ? this.committed : BigInt(offset), cuts };
   }
 

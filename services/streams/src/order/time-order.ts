@@ -119,7 +119,7 @@ export class TimeOrder {
     }
     for (const { id: taskId, mergedInputs } of holding())
       for (const input of mergedInputs) {
-        const { offset, cuts = [] } = await input.checkpoint();
+        const { offset, cuts = [] } = input.checkpoint();
         if (cuts.length === 0) continue;
         const fields = { taskId, ...input.place, offset: Number(offset) };
         this.#context.logger.warn(

@@ -46,8 +46,8 @@ export class FailureHandling {
     const source = handler === 'onProductionError' && place.record === undefined ? place.source : undefined;
     const failure = { ...place, taskId, error: new ProcessingError(place.operator, thrown, source) };
     const { [handler]: policy = handlers.deadLetter === undefined ? 'fail' : 'skip' } = handlers;
-    // During a shutdown, the application may have closed what its functions need, so the error is not the record's.
-    const action = policy !== 'fail' && this.#host.isClosing?.() ? 'rewind' : this.#decide(handler, policy, failure);
+    const isReleased = policy !== 'fail' && this.#host.lifetime?.onFailure(true) === 'release';
+    const action = isReleased ? 'rewind' : this.#decide(handler, policy, failure);
     if (action === 'fail') throw failure.error;
     if (action === 'skip') this.#skip(handler, failure);
     else if (action === 'rewind' && this.#rewind(place))

@@ -159,7 +159,7 @@ export class StreamTask {
     const punctuations = this.running.punctuations['wall-clock'];
     punctuations.follow(now);
     this.#punctuate('wall-clock', now);
-    return !punctuations.isDue(now) || this.#parts.host.isClosing?.() === true;
+    return !punctuations.isDue(now) || this.#parts.host.lifetime?.isClosing === true;
   }
 
   /** Flushes the caches. Returns true if all started records have finished, so that they can be committed. */
@@ -219,7 +219,7 @@ export class StreamTask {
 
   #punctuate(clock: 'stream-time' | 'wall-clock', now: number): void {
     const punctuations = this.running.punctuations[clock];
-    while (punctuations.isDue(now) && !this.isBusy && !this.#parts.host.isClosing?.()) punctuations.runNext(now);
+    while (punctuations.isDue(now) && !this.isBusy && !this.#parts.host.lifetime?.isClosing) punctuations.runNext(now);
   }
 
   #sourceOf(topic: string): SourceNode | undefined {

@@ -1,4 +1,5 @@
 import type { SerializeContext } from '@naru/client';
+import type { Lifetime } from '@naru/client/internal';
 import type { ErrorHandlers } from './failures.ts';
 import type { SourceRecord } from './record-queue.ts';
 
@@ -50,8 +51,7 @@ export interface TaskHost {
   readonly isTurnOver?: () => boolean;
   /** The same for work between promises, which resumes in a later turn of the event loop. */
   readonly turnIfDue?: () => Promise<void> | undefined;
-  /** True from the call of `close`. */
-  isClosing?(): boolean;
+  readonly lifetime?: Lifetime;
   /** Whether the offsets of a task may go back to records that have had some of their effects. */
   readonly mayRewind?: boolean;
   /** Accepts a record for a topic without blocking. */

@@ -1,4 +1,5 @@
 import type { ClientLogger } from '@naru/client';
+import { createClientRuntime, Lifetime } from '@naru/client/internal';
 import { Fifo } from '@naru/runtime';
 import { isSetting } from '../application/settings.ts';
 import { isPromise } from '../awaitable.ts';
@@ -78,7 +79,7 @@ export class TopologyTestDriver {
   readonly #cacheMaxBytes: number;
   /** True if the caches are flushed after every step until the next input record. */
   #isFlushing = true;
-  #isClosed = false;
+  readonly #lifetime = new Lifetime(createClientRuntime().timers);
   /** True if no flush follows the last input record yet. */
   #hasSkippedFlush = false;
   /** Undefined if a flush follows every record. */
@@ -109,7 +110,7 @@ export class TopologyTestDriver {
       now: () => this.#wallClockTime,
       wake: () => this.#wake(),
       warn,
-      isClosing: () => this.#isClosed,
+      lifetime: this.#lifetime,
     };
     const { nodes, globals } = topology;
     const place = (isCaching: boolean) => ({ applicationId, storage: memoryStorage(), isCaching });
@@ -208,7 +209,7 @@ export class TopologyTestDriver {
 
   /** Closes the processors. Records that wait for a promise to settle do not start. */
   close(): void {
-    this.#isClosed = true;
+    this.#lifetime.close();
     this.#inputs.clear();
     this.#task.close();
     this.#global.close();

@@ -14,6 +14,7 @@ export interface ThreadStart {
   readonly settings: Settings;
   readonly thread: number;
   readonly directory: SharedStateDirectory;
+  /** From `Lifetime.share`. A message would reach the thread only after it has started more records. */
   readonly closing: Int32Array;
 }
 

@@ -17,13 +17,13 @@ export class RemoteThread implements StreamThread {
   #end: { readonly error: unknown } | undefined;
 
   constructor(module: URL, context: ThreadContext) {
-    const { settings, thread, directory, closing } = context;
+    const { settings, thread, directory, lifetime } = context;
     const start: ThreadStart = {
       module: module.href,
       settings: forThreads(settings),
       thread,
       directory: directory.shared,
-      closing,
+      closing: lifetime.share(),
     };
     this.#context = context;
     this.#worker = new NodeWorker(threadProgram, { eval: true, workerData: { naruStreams: start } })

@@ -9,7 +9,7 @@ import type { StreamThread } from './stream-thread.ts';
 const replaceMs = 1_000;
 export const closeTimeoutMs = 30_000;
 
-export interface SupervisorParts extends Omit<ThreadContext, 'thread' | 'onStatus' | 'closing'> {
+export interface SupervisorParts extends Omit<ThreadContext, 'thread' | 'onStatus'> {
   readonly createThread: (context: ThreadContext) => StreamThread;
   /** The status of a thread has changed. */
   readonly onChange: () => void;
@@ -27,8 +27,6 @@ export class Supervisor {
   readonly #parts: SupervisorParts;
   /** Includes the threads that have ended, and are leaving their group. */
   readonly #open = new Set<StreamThread>();
-  readonly #stop = new AbortController();
-  readonly #closing = new Int32Array(new SharedArrayBuffer(4));
   #failure: { readonly error: unknown } | undefined;
 
   constructor(parts: SupervisorParts) {
@@ -47,19 +45,14 @@ export class Supervisor {
   }
 
   stop(timeoutMs: number): void {
-    Atomics.store(this.#closing, 0, 1);
-    this.#stop.abort();
+    this.#parts.lifetime.close();
     // A thread that cannot be reached has failed, and its `run` reports the cause.
     for (const thread of this.#open) thread.stop(timeoutMs).catch(() => {});
   }
 
-  get #isStopping(): boolean {
-    return this.#stop.signal.aborted;
-  }
-
   async #keepRunning(number: number): Promise<void> {
-    const { logger, runtime, onChange } = this.#parts;
-    while (!this.#isStopping) {
+    const { lifetime, logger, runtime, onChange } = this.#parts;
+    while (!lifetime.isClosing) {
       const live = this.#start(number);
       let action: ErrorAction | undefined;
       try {
@@ -68,12 +61,12 @@ export class Supervisor {
         action = this.#decide(error);
       } finally {
         this.live.delete(live);
-        if (!this.#isStopping) onChange();
+        if (!lifetime.isClosing) onChange();
         const closed = live.thread.close(action === 'stop-application');
         await closed.catch((err) => logger.warn({ err }, 'the thread failed to leave its group cleanly'));
         this.#open.delete(live.thread);
       }
-      if (!this.#isStopping) await sleep(runtime.timers, replaceMs, this.#stop.signal).catch(() => {});
+      if (!lifetime.isClosing) await sleep(runtime.timers, replaceMs, lifetime.closing).catch(() => {});
     }
   }
 
@@ -84,7 +77,7 @@ export class Supervisor {
       onChange();
     };
     const live: LiveThread = {
-      thread: createThread({ ...shared, thread: number, closing: this.#closing, onStatus }),
+      thread: createThread({ ...shared, thread: number, onStatus }),
       status: { state: 'rebalancing', active: [], standby: [], hosts: new Map(), problems: [] },
     };
     this.live.add(live);

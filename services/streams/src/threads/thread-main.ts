@@ -1,7 +1,7 @@
 // The code that runs inside a worker thread.
 import { parentPort, workerData } from 'node:worker_threads';
 import type { ClientLogger } from '@naru/client';
-import { createClientRuntime } from '@naru/client/internal';
+import { createClientRuntime, Lifetime } from '@naru/client/internal';
 import { StateDirectory } from '../stores/engine/state-directory.ts';
 import { Worker } from '../worker/worker.ts';
 import { type Call, packError, type ThreadMessage, type ThreadStart } from './messages.ts';
@@ -23,6 +23,7 @@ if (workerData?.naruStreams !== undefined) workerData.naruStreams.serve = serve;
 async function serve(start: ThreadStart, loaded: TopologyModule): Promise<void> {
   const { module, settings, thread, directory, closing } = start;
   const topology = await topologyOf(module, loaded);
+  const runtime = createClientRuntime();
   let worker: Worker | undefined;
   parentPort?.on('message', async ({ id, method, argv }: Call) => {
     try {
@@ -30,9 +31,9 @@ async function serve(start: ThreadStart, loaded: TopologyModule): Promise<void> 
         topology,
         settings: withExports(settings, loaded),
         thread,
-        closing,
+        lifetime: new Lifetime(runtime.timers, closing),
         directory: new StateDirectory(directory),
-        runtime: createClientRuntime(),
+        runtime,
         logger: { debug: logAs('debug'), info: logAs('info'), warn: logAs('warn'), error: logAs('error') },
         onStatus: (status) => post({ kind: 'status', status }),
         onRestore: (progress) => post({ kind: 'restore', progress }),

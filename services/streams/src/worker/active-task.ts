@@ -10,7 +10,7 @@ import { StreamTask } from '../tasks/stream-task.ts';
 import type { TaskHost, TaskRecord } from '../tasks/task-host.ts';
 import { positionOf, type ReadChangelog, type Restoration } from './restoration.ts';
 import { TaskInput } from './task-input.ts';
-import { isClosing, type ThreadContext } from './thread-context.ts';
+import type { ThreadContext } from './thread-context.ts';
 
 export interface ActiveTaskParts {
   readonly group: TaskGroup;
@@ -103,7 +103,8 @@ export class ActiveTask {
     const { task, inputs } = this;
     if (!task.isBusy && !task.isReading) this.#progressAtMs = startMs;
     task.advance();
-    this.isDraining ||= inputs.some((input) => input.needsStart && input.lag !== undefined);
+    // Until the start position is committed, a restart could move to a later end and skip records.
+    this.isDraining ||= inputs.some((input) => input.committed === undefined && input.lag !== undefined);
     const mayStart = !this.isDraining && !task.isFlushing && task.punctuate(clock.wallMs());
     const count = mayStart ? this.#process(startMs, turnMs, false) : 0;
     for (const input of inputs) input.regulate();
@@ -122,10 +123,10 @@ export class ActiveTask {
    * Returns the offsets to commit, or none if nothing has happened. Unchanged offsets are included, because they let
    * the group reject the transaction of an instance that has lost the task.
    */
-  async offsets(): Promise<OffsetToCommit[]> {
+  offsets(): OffsetToCommit[] {
     const { retried } = this.task.running.failures;
     if (retried !== undefined) throw retried;
-    const next = await Promise.all(this.inputs.map((input) => input.checkpoint()));
+    const next = this.inputs.map((input) => input.checkpoint());
     const hasMoved = this.inputs.some(({ committed }, index) => committed !== next[index]!.offset);
     if (!this.hasSent && !this.#hasProcessed && !hasMoved) return [];
     const { metadata: processors, streamTime } = this.task.running;
@@ -179,7 +180,7 @@ export class ActiveTask {
     let count = 0;
     gate?.update();
     while (gate?.admits(task.next?.origin, startMs) !== false && !awaited.some(blocks)) {
-      if ((!isHandOver && isClosing(this.#context)) || !task.processNext()) break;
+      if ((!isHandOver && this.#context.lifetime.isClosing) || !task.processNext()) break;
       this.#hasProcessed = true;
       for (const input of mergedInputs) input.refill();
       count++;

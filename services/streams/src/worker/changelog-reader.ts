@@ -14,7 +14,7 @@ import { StateDirectoryError } from '../stores/engine/errors.ts';
 import { RetriedError } from '../tasks/failure-handling.ts';
 import { isRecoverable } from './recoverable-errors.ts';
 import type { ChangelogBounds, ReadChangelog, Restoration } from './restoration.ts';
-import { isClosing, type ThreadContext, turnMs } from './thread-context.ts';
+import { type ThreadContext, turnMs } from './thread-context.ts';
 import { tombstoneRetentions } from './tombstones.ts';
 
 /** A poll that finds only transaction markers does not return early, and a changelog often ends with a marker. */
@@ -152,7 +152,7 @@ export class ChangelogReader {
     const share = EventLoopShare.of(this.#context.runtime);
     this.#isReading = true;
     try {
-      while (this.#readings.size > 0 && !isClosing(this.#context)) {
+      while (this.#readings.size > 0 && !this.#context.lifetime.isClosing) {
         await this.#poll(share).catch((error) => this.#recover(error));
         await share.turn(turnMs);
       }
@@ -179,7 +179,7 @@ export class ChangelogReader {
     // Only these records reach the application's functions. Other readings could begin again during a pause.
     for (const record of global) {
       if (share.remainingMs <= 0) await share.turn(turnMs);
-      if (isClosing(this.#context)) return;
+      if (this.#context.lifetime.isClosing) return;
       reading = this.#readings.get(keyOf(record));
       if (reading !== undefined && this.#mayGoOn(reading, record.offset, wallMs))
         reading.restoration.apply(reading.changelog, record);

@@ -177,7 +177,7 @@ export class Commits {
       await this.#output.write(active);
     }
     if (ready.some(({ hasSent }) => hasSent)) await this.#output.settle();
-    const offsets = await Promise.all(ready.map((active) => active.offsets()));
+    const offsets = ready.map((active) => active.offsets());
     if (offsets.flat().length > 0 || ready.some(({ hasSent }) => hasSent)) {
       await this.#output.commit(offsets.flat(), this.#consumer);
       this.sensor.record(this.#nowMs() - startMs);

@@ -23,7 +23,6 @@ export class TaskInput {
   protected readonly consumer: Consumer;
   protected readonly settings: Settings;
   protected lastAddedOffset = -1n;
-  readonly #startsAtEnd: boolean;
   #isPaused = false;
   /** The size of the largest record since the queue was empty. */
   #recordBytes = 0;
@@ -37,16 +36,11 @@ export class TaskInput {
     this.committed = offset;
     this.consumer = consumer;
     this.settings = settings;
-    this.#startsAtEnd = (this.queue.source.offsetReset ?? settings.consumer.autoOffsetReset) === 'latest';
+    const startsAtEnd = (this.queue.source.offsetReset ?? settings.consumer.autoOffsetReset) === 'latest';
     if (offset !== undefined) consumer.seek(this.place, offset);
-    else if (this.#startsAtEnd) consumer.seekToEnd([this.place]);
+    else if (startsAtEnd) consumer.seekToEnd([this.place]);
     else consumer.seekToBeginning([this.place]);
     consumer.resume([this.place]);
-  }
-
-  /** Until the start position is committed, a restart would move to a later end and skip records. */
-  get needsStart(): boolean {
-    return this.#startsAtEnd && this.committed === undefined;
   }
 
   /** The number of unprocessed records, or undefined before the first fetch. */
@@ -120,15 +114,11 @@ export class TaskInput {
     else this.consumer.resume([this.place]);
   }
 
-  /**
-   * Returns the offset of the next record to process. It skips transaction markers, so that the group's lag reaches 0.
-   */
-  async checkpoint(): Promise<Checkpoint> {
-    const { firstOffset, last } = this.queue;
-    const next = this.task.running.rewound.get(this.place.topic) ?? firstOffset;
-    if (next !== undefined) return { offset: next };
-    if (this.lag !== undefined) return { offset: await this.consumer.position(this.place) };
-    return { offset: last === undefined ? this.committed : last.offset + 1n };
+  /** Requires that the task awaits no promise, so that each record before the queue is finished or rewound. */
+  checkpoint(): Checkpoint {
+    const progress = this.consumer.progressOf(this.place);
+    progress?.finish(this.task.running.rewound.get(this.place.topic) ?? this.queue.firstOffset);
+    return { offset: progress?.toCommit?.offset ?? this.committed };
   }
 
   protected get isFull(): boolean {

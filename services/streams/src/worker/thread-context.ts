@@ -1,4 +1,5 @@
 import type { ClientLogger } from '@naru/client';
+import type { Lifetime } from '@naru/client/internal';
 import type { Runtime } from '@naru/runtime';
 import type { Settings } from '../application/settings.ts';
 import type { HostTasks } from '../assignment/member.ts';
@@ -42,8 +43,8 @@ export interface ThreadContext {
   /** The number of the thread, starting at 1. */
   readonly thread: number;
   readonly directory: StateDirectory;
-  /** Becomes 1 in the call of `close`. A message would reach a worker thread only after it has started more records. */
-  readonly closing: Int32Array;
+  /** That of the instance. */
+  readonly lifetime: Lifetime;
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'random'>;
   readonly logger: ClientLogger;
   readonly onStatus: (status: ThreadStatus) => void;
@@ -52,7 +53,3 @@ export interface ThreadContext {
 
 /** The slice of the event loop that a thread asks for. Each slice also polls and sends, so a shorter one is slower. */
 export const turnMs = 10;
-
-export function isClosing({ closing }: ThreadContext): boolean {
-  return Atomics.load(closing, 0) === 1;
-}

@@ -1,6 +1,6 @@
 import { Client, type ConsumerRecord } from '@naru/client';
-import { EventLoopShare } from '@naru/client/internal';
-import { sleep, type Timer } from '@naru/runtime';
+import { EventLoopShare, type Lifetime } from '@naru/client/internal';
+import { sleep } from '@naru/runtime';
 import type { Membership, MembershipListener, TaskAssignment } from '../assignment/member.ts';
 import { type Metric, metricsOf, timings } from '../metrics/metric.ts';
 import { Sensor } from '../metrics/sensor.ts';
@@ -16,7 +16,7 @@ import { memberReport } from './member-report.ts';
 import { isGroupError, isRecoverable } from './recoverable-errors.ts';
 import { TaskManager } from './task-manager.ts';
 import { activeTaskMetrics, restorationMetrics } from './task-metrics.ts';
-import { isClosing, type Problem, type ThreadContext, turnMs } from './thread-context.ts';
+import { type Problem, type ThreadContext, turnMs } from './thread-context.ts';
 
 /** The maximum wait of a poll, because timed work is due even when no records arrive. */
 const pollMs = 50;
@@ -31,6 +31,7 @@ const woken = Symbol('woken');
 /** The main loop of a stream thread. It polls for records, lets the tasks process them, and commits, in sequence. */
 export class Worker implements MembershipListener {
   readonly #context: ThreadContext;
+  readonly #lifetime: Lifetime;
   readonly #client: Client;
   readonly #membership: Membership;
   readonly #globals: GlobalStores;
@@ -47,11 +48,7 @@ export class Worker implements MembershipListener {
   /** True if the next poll must not block. */
   #hasWork = false;
   #wait: AbortController | undefined;
-  /** One for each call of `stop`. */
-  readonly #deadlines: Timer[] = [];
-  #isOverdue = false;
   #hasEnded = false;
-  #isClosed = false;
   #failure: { readonly error: unknown } | undefined;
 
   constructor(context: ThreadContext) {
@@ -68,7 +65,7 @@ export class Worker implements MembershipListener {
       handlers: settings,
       maxTimestampAhead: settings.maxTimestampAhead,
       mergedTopics: plan,
-      isClosing: () => isClosing(context),
+      lifetime: context.lifetime,
       turnIfDue: () => this.#share.turnIfDue(),
       mayRewind: !settings.isExactlyOnce,
       globalStore: (name: string) => this.#globals.state?.store(name),
@@ -77,6 +74,8 @@ export class Worker implements MembershipListener {
       warn: (fields: object, message: string) => logger.warn(fields, message),
     };
     this.#context = context;
+    this.#lifetime = context.lifetime.child();
+    void this.#lifetime.expired.then(() => this.#giveUp());
     this.#share = EventLoopShare.of(runtime);
     this.#client = new Client({ ...settings.client, logger });
     this.#membership = join(context, this.#client, {
@@ -85,6 +84,7 @@ export class Worker implements MembershipListener {
       merges: plan.size > 0 && settings.maxTaskIdle >= 0,
       listener: this,
     });
+    this.#membership.consumer.finishInRanges();
     const reader = new ChangelogReader(context, this.#client, { wake, onError: (error) => this.onError(error) });
     this.#globals = new GlobalStores(context, reader, host);
     this.#tasks = new TaskManager(context, reader, this.#membership.consumer, { ...host, isTurnOver });
@@ -98,25 +98,17 @@ export class Worker implements MembershipListener {
   async run(): Promise<void> {
     const recover = (error: unknown): void => this.#recover(error);
     await this.#globals.start(this.#membership.consumer).catch((error) => this.onError(error));
-    while (this.#deadlines.length === 0 && this.#failure === undefined) await this.#step().catch(recover);
+    while (this.#lifetime.phase === 'open' && this.#failure === undefined) await this.#step().catch(recover);
     await this.#commitNow([...this.#tasks.active.keys()], drainMs.closed).catch(recover);
     this.#hasEnded = true;
     this.#tasks.close();
     this.#globals.close();
-    if (this.#failure !== undefined && !this.#isOverdue) throw this.#failure.error;
+    if (this.#failure !== undefined && this.#lifetime.phase !== 'aborted') throw this.#failure.error;
   }
 
   /** Commits and stops. After the timeout, it waits neither for the commit nor for the group. */
   async stop(timeoutMs: number): Promise<void> {
-    if (this.#isClosed) return;
-    const deadline = this.#context.runtime.timers.after(timeoutMs, () => {
-      const message = 'closing without a final commit: uncommitted records will be reprocessed';
-      if (!this.#hasEnded) this.#context.logger.warn({ timeoutMs }, message);
-      this.#isOverdue = true;
-      this.#commits.abandon();
-      void this.#client.close({ timeoutMs: 0 });
-    });
-    this.#deadlines.push(deadline);
+    this.#lifetime.close({ abortMs: timeoutMs });
     this.#wake();
   }
 
@@ -127,10 +119,9 @@ export class Worker implements MembershipListener {
       if (stopsApplication) await this.#membership.stopApplication();
     } finally {
       const { consumer } = this.#membership;
-      await Promise.all([consumer.close({ timeoutMs: leaveMs }), this.#membership.close()]).finally(() => {
-        this.#isClosed = true;
-        for (const deadline of this.#deadlines) deadline.cancel();
-      });
+      await Promise.all([consumer.close({ timeoutMs: leaveMs }), this.#membership.close()]).finally(() =>
+        this.#lifetime.end(),
+      );
       await this.#client.close({ timeoutMs: 0 });
     }
   }
@@ -184,6 +175,13 @@ export class Worker implements MembershipListener {
   onError(error: unknown): void {
     this.#failure ??= { error };
     this.#wake();
+  }
+
+  #giveUp(): void {
+    const message = 'closing without a final commit: uncommitted records will be reprocessed';
+    if (!this.#hasEnded) this.#context.logger.warn({}, message);
+    this.#commits.abandon();
+    void this.#client.close({ timeoutMs: 0 });
   }
 
   async #step(): Promise<void> {
@@ -254,7 +252,7 @@ export class Worker implements MembershipListener {
 
   async #commitNow(leaving: readonly string[], waitMs: number): Promise<void> {
     const { running } = this.#tasks;
-    if (running.length === 0 || this.#isOverdue) return;
+    if (running.length === 0 || this.#lifetime.phase === 'aborted') return;
     const awaited = running.filter(({ id }) => leaving.includes(id));
     await this.#order.handOver(awaited, waitMs);
     if (!(await this.#commits.commitNow(running, awaited, waitMs))) this.#rollBack();
@@ -289,7 +287,7 @@ export class Worker implements MembershipListener {
 
   #awaitsStartPositions(): boolean {
     const nowMs = this.#context.runtime.clock.monotonicMs();
-    const isMissing = this.#tasks.running.some(({ inputs }) => inputs.some(({ needsStart }) => needsStart));
+    const isMissing = this.#tasks.running.some(({ inputs }) => inputs.some(({ committed }) => committed === undefined));
     this.#startsDueMs = isMissing ? (this.#startsDueMs ?? nowMs + startWaitMs) : undefined;
     return nowMs < (this.#startsDueMs ?? nowMs);
   }
