@@ -226,7 +226,18 @@ export class Client {
             cluster.logger,
           )
         : deadLetter;
-    const parts = { cluster, config, options, handler, deserializers, deadLetter: write, producers };
+    const lifetime = this.#lifetime.child();
+    const parts = {
+      cluster,
+      lifetime,
+      sends: this.#sends,
+      config,
+      options,
+      handler,
+      deserializers,
+      deadLetter: write,
+      producers,
+    };
     return this.#opened(new Worker<K, V>(parts), cluster);
   }
 

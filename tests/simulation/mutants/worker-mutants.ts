@@ -74,7 +74,7 @@ export const workerMutants: readonly Mutant[] = [
   {
     name: 'blame-a-job-for-the-shutdown',
     file: `${worker}failed-jobs.ts`,
-    line: '} else if (this.#isClosing && !isFinal && deliveryCount < deliveryLimit()) {',
+    line: "} else if (verdict === 'release' && deliveryCount < deliveryLimit()) {",
     wrong: '} else if (false) {',
     guard: 'worker',
     test: applications,

@@ -32,6 +32,23 @@ describe.each(sdkProtocols)('protocol %s', (protocol) => {
     expect(await lettersOf(stage, 'q', 1)).toMatchObject([{ value: 'a', own: 'header', ...origin }]);
   });
 
+  scenario('a job is accepted only when the sends that its handler has not awaited are stored', async (stage) => {
+    await createQueue(stage, 'q', numbers(5));
+    const producer = stage.client.producer({ maxBlockMs: 3_000 });
+    let calls = 0;
+    const { worker } = startWorker(stage, 'q', { retry: { backoffMs: 2_000 } }, ({ value }) => {
+      calls++;
+      producer.send({ topic: 'late', value }, () => {});
+    });
+    await eventually(stage, () => assert.equal(calls, 5));
+    expect(worker.counters).toMatchObject({ accepted: 0, released: 0 });
+    await eventually(stage, () => assert.equal(calls, 10));
+    await stage.client.admin().createTopics([{ name: 'late', partitions: 1 }]);
+    await worker.close();
+    const [end] = await stage.client.consumer().endOffsets([{ topic: 'late', partition: 0 }]);
+    expect([worker.counters.accepted, end?.offset]).toEqual([5, 5n]);
+  });
+
   scenario('synchronous handlers share the event loop', async (stage, { client }) => {
     await createQueue(stage, 'q', numbers(200));
     let [blockedMs, longestMs] = [0, 0];

@@ -1,4 +1,5 @@
 import { batchHeaderBytes, type HeaderEntry, recordBytesMax } from '@naru/record';
+import type { ClientSends } from '../client-sends.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ProducerConfig } from '../config.ts';
 import { channels, type SendMessage } from '../diagnostics/channels.ts';
@@ -32,6 +33,7 @@ export interface AdmissionParts<K, V> {
   readonly queues: SendQueues;
   readonly sender: Sender;
   readonly notify: Notify;
+  readonly sends?: ClientSends | undefined;
   readonly transactions: Transactions | undefined;
 }
 
@@ -51,6 +53,7 @@ export class RecordAdmission<K, V> {
   readonly #transactions: Transactions | undefined;
   readonly #recordBytesLimit: number;
   readonly #notify: Notify;
+  readonly #sends: ClientSends | undefined;
   readonly #hasPartitioner: boolean;
   /** The record that the application's partitioner is placing. */
   #uncopied: OutgoingRecord | undefined;
@@ -62,6 +65,7 @@ export class RecordAdmission<K, V> {
     this.#queues = parts.queues;
     this.#sender = parts.sender;
     this.#notify = parts.notify;
+    this.#sends = parts.sends;
     this.#hasPartitioner = parts.partitioner !== undefined;
     this.#transactions = parts.transactions;
     this.#encoder = new RecordEncoder(parts.keySerializer, parts.valueSerializer);
@@ -126,9 +130,9 @@ export class RecordAdmission<K, V> {
     list?: SendCall,
   ): WaitingSend | undefined {
     const outer = this.#uncopied;
-    let settle = callback;
+    let settle = this.#sends?.ofCallingJob?.()?.track(callback) ?? callback;
     try {
-      if (this.#transactions !== undefined) settle = this.#transactions.admit(transaction, callback);
+      if (this.#transactions !== undefined) settle = this.#transactions.admit(transaction, settle);
       const outgoing = this.#outgoing(record, settle);
       if (this.#hasPartitioner) this.#uncopied = outgoing;
       return this.#queues.add(outgoing, list);
@@ -141,9 +145,9 @@ export class RecordAdmission<K, V> {
 
   /** Takes a record that the signal can withdraw until it is released. Errors are passed to the callback. */
   hold(record: ProducerRecord<K, V>, callback: SendCallback, signal: AbortSignal): HeldSend | undefined {
-    let settle = callback;
+    let settle = this.#sends?.ofCallingJob?.()?.track(callback) ?? callback;
     try {
-      if (this.#transactions !== undefined) settle = this.#transactions.admit(undefined, callback);
+      if (this.#transactions !== undefined) settle = this.#transactions.admit(undefined, settle);
       return this.#queues.hold(this.#outgoing(record, settle), signal);
     } catch (error) {
       return this.#refuse(settle, asSendError(error, record?.topic));

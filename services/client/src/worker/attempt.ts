@@ -1,3 +1,4 @@
+import type { JobSends } from '../client-sends.ts';
 import type { HandlerContext } from '../consumer/run-options.ts';
 import type { Job } from './job.ts';
 
@@ -15,6 +16,7 @@ export class Attempt {
   /** Only the first call has an effect. */
   readonly end: (failure?: Failure) => void;
   isDeserialized = false;
+  sends: JobSends | undefined;
   #controller: AbortController | undefined;
 
   constructor(job: Job, serial: number, end: Attempt['end']) {

@@ -8,6 +8,7 @@ import type { DeadLetterWriter } from '../consumer/run-options.ts';
 import type { ConsumerRecord, Deserializers } from '../consumer-record.ts';
 import { JobTimeoutError, type KafkaError } from '../errors.ts';
 import { delayMsMax, PostponeError } from '../postpone-error.ts';
+import type { Lifetime } from '../rules/lifetime.ts';
 import { ReturnedGeneratorError, returnedWork } from '../rules/returned-work.ts';
 import type { Attempt, Failure } from './attempt.ts';
 import type { Job } from './job.ts';
@@ -16,6 +17,7 @@ import { defaultJobTimeoutMs, type WorkerOptions } from './worker-options.ts';
 
 export interface FailedJobsParts<K, V> {
   readonly cluster: Cluster;
+  readonly lifetime: Lifetime;
   readonly options: WorkerOptions<K, V>;
   readonly deserializers: Deserializers<K, V>;
   readonly deadLetter: DeadLetterWriter<K | Buffer, V | Buffer> | undefined;
@@ -35,7 +37,6 @@ export class FailedJobs<K, V> {
   /** Ends the waits of the jobs that are `delayed` or `dead`, which have a lock but no handler. */
   readonly #waits = new Map<Job, AbortController>();
   readonly #inContext = captureContext();
-  #isClosing = false;
   /** Whether a failure counts against no job, because the application may have closed what the job needs. */
   #isExcusing = false;
 
@@ -48,7 +49,7 @@ export class FailedJobs<K, V> {
   }
 
   add(attempt: Attempt, { error, isFinal = false }: Failure): void {
-    const { cluster, options, deadLetter, outages, deliveryLimit } = this.#parts;
+    const { cluster, lifetime, options, deadLetter, outages, deliveryLimit } = this.#parts;
     const { job, serial } = attempt;
     const { deliveryCount, failureCount, isSuspect } = job.delivery;
     // Older leaders count only deliveries. Those of a suspect include crashes, which must not use its attempts.
@@ -56,6 +57,7 @@ export class FailedJobs<K, V> {
     const attempts = failureCount === undefined && isSuspect ? undefined : options.retry?.attempts;
     const isLast = isFinal || failures >= Math.min(attempts ?? Infinity, deliveryLimit());
     const fields = { err: error, ...placeOf(job.origin), attempt: deliveryCount };
+    const verdict = isFinal ? 'give-up' : lifetime.onFailure(isLast);
     let postponedMs: number | undefined;
     if (error instanceof PostponeError) postponedMs = error.delayMs;
     else if (!isFinal) postponedMs = outages?.onFailure(`${job}`, serial, error, isLast);
@@ -63,14 +65,14 @@ export class FailedJobs<K, V> {
     if (postponedMs !== undefined) {
       cluster.logger.debug({ ...fields, delayMs: postponedMs }, 'job postponed');
       void this.#postpone(attempt, error, postponedMs, error instanceof PostponeError ? undefined : outages);
-    } else if (this.#isExcusing && !isFinal) {
+    } else if (verdict === 'release' && this.#isExcusing) {
       cluster.logger.warn(fields, 'job failed during the shutdown, returning it');
       job.acknowledge(ackTypes.return);
     } else if (!isLast) {
       const delayMs = backoffMs(failures - 1, options.retry?.backoffMs ?? defaultBackoffMs, delayMsMax);
       cluster.logger.warn(fields, 'job failed, retrying');
       void this.#retry(job, Math.ceil(delayMs));
-    } else if (this.#isClosing && !isFinal && deliveryCount < deliveryLimit()) {
+    } else if (verdict === 'release' && deliveryCount < deliveryLimit()) {
       cluster.logger.warn(fields, 'job failed during the shutdown, releasing it');
       job.acknowledge(ackTypes.release);
     } else {
@@ -88,8 +90,7 @@ export class FailedJobs<K, V> {
    * because a bad job would otherwise occupy every process that runs only one. Kafka's protocol counts them all.
    */
   close(hasCompletedJobs: boolean): void {
-    if (!this.#isClosing) this.#isExcusing = hasCompletedJobs && !this.#isKafka;
-    this.#isClosing = true;
+    this.#isExcusing = hasCompletedJobs && !this.#isKafka;
     for (const [job, wait] of this.#waits) if (job.phase === 'delayed') wait.abort();
   }
 
@@ -108,8 +109,9 @@ export class FailedJobs<K, V> {
     await this.#delay(job, delayMs, excusedBy);
     // Over Kafka's protocol, the group would discard a job that is returned in its last delivery.
     const isLast = this.#isKafka && job.delivery.deliveryCount >= deliveryLimit();
-    if (isLast && deadLetter !== undefined && this.#isClosing && !job.isEnded) return this.#reject(attempt, error);
-    if (!this.#isKafka || this.#isClosing || job.isEnded) return job.acknowledge(ackTypes.return);
+    if (isLast && deadLetter !== undefined && this.#parts.lifetime.isClosing && !job.isEnded)
+      return this.#reject(attempt, error);
+    if (!this.#isKafka || this.#parts.lifetime.isClosing || job.isEnded) return job.acknowledge(ackTypes.return);
     // Kafka's protocol cannot return a record without using a delivery.
     job.moveTo('waiting');
     this.#parts.requeue(job);
@@ -128,7 +130,7 @@ export class FailedJobs<K, V> {
   }
 
   async #delay(job: Job, delayMs: number, excusedBy?: OutageDetector): Promise<void> {
-    if (this.#isClosing) return;
+    if (this.#parts.lifetime.isClosing) return;
     await this.#hold(job, 'delayed', async (signal) => {
       for (let heldMs = delayMs; !signal.aborted; heldMs += delayMs) {
         await this.#sleep(delayMs, signal);
@@ -158,7 +160,7 @@ export class FailedJobs<K, V> {
         if (cause instanceof ReturnedGeneratorError) this.#parts.stop(cause);
         const problem = `the dead letter of ${job} cannot be written: ${describeError(cause).message}`;
         cluster.problems.report('dead letter', () => problem, { logAfterMs: 0 });
-        if (this.#isClosing) break;
+        if (this.#parts.lifetime.isClosing) break;
         await this.#sleep(cluster.retryPauseMs(tries), signal);
       }
     }

@@ -2,6 +2,7 @@ import { ackTypes } from '@naru/rpc';
 import { Fifo } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import { EventLoopShare } from '../rules/event-loop-share.ts';
+import type { Lifetime } from '../rules/lifetime.ts';
 import { CrashIsolation, type Neighbour } from './crash-isolation.ts';
 import type { Job } from './job.ts';
 import type { OutageDetector } from './outage-detector.ts';
@@ -19,6 +20,7 @@ const aheadMin = 16;
 
 interface QueueParts {
   readonly cluster: Cluster;
+  readonly lifetime: Lifetime;
   readonly keys: RunningKeys;
   readonly stallLimit: StallLimit;
   readonly rateLimit: RateLimit | undefined;
@@ -45,7 +47,6 @@ export class JobQueue implements Neighbour {
   #jobMs: number | undefined;
   readonly #eventLoop: EventLoopShare;
   #turn: Promise<void> | undefined;
-  #isClosing = false;
 
   constructor(parts: QueueParts) {
     this.#parts = parts;
@@ -95,7 +96,7 @@ export class JobQueue implements Neighbour {
 
   add(jobs: readonly Job[], isStale: boolean): void {
     const sinceMs = this.#parts.cluster.nowMs();
-    const isUnwanted = this.#canReturn && (isStale || this.#isClosing || this.isPaused);
+    const isUnwanted = this.#canReturn && (isStale || this.#parts.lifetime.isClosing || this.isPaused);
     for (const job of jobs) {
       const { isSuspect, isLast, deliveryCount } = job.delivery;
       if (isSuspect) this.#suspect = job;
@@ -120,18 +121,14 @@ export class JobQueue implements Neighbour {
       const isStopped = this.isPaused || !(this.#isolation.isOpen || isAlone);
       const mayStart = !isStopped && nowMs >= this.nextStartMs;
       const shouldReturn = this.#canReturn
-        ? this.#isClosing || isStopped || nowMs - next.sinceMs >= waitingMsMax
-        : this.#isClosing && !mayStart;
+        ? this.#parts.lifetime.isClosing || isStopped || nowMs - next.sinceMs >= waitingMsMax
+        : this.#parts.lifetime.isClosing && !mayStart;
       if (shouldReturn) this.#returnWaiting();
       if (shouldReturn || !mayStart || this.runningCount >= stallLimit.concurrency) return;
       if (!isOwnTurn && this.#awaitsTurn()) return;
       this.#waiting.shift();
       if (!next.job.isEnded) this.#start(next.job, isAlone, nowMs);
     }
-  }
-
-  close(): void {
-    this.#isClosing = true;
   }
 
   /** Kafka's protocol counts every acquisition as a delivery, so the worker keeps whatever it has acquired. */

@@ -4,6 +4,7 @@ import { ackTypes } from '@naru/rpc';
 import { formatMs } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
 import { captureContext } from '../async-context.ts';
+import { type ClientSends, JobSends } from '../client-sends.ts';
 import type { RecordHandler } from '../consumer/run-options.ts';
 import type { ConsumerRecord } from '../consumer-record.ts';
 import { DeliveryLimitError, JobTimeoutError, type KafkaError, UnrecoverableError } from '../errors.ts';
@@ -17,10 +18,17 @@ import { defaultJobTimeoutMs } from './worker-options.ts';
 export interface JobRunnerParts<K, V> extends FailedJobsParts<K, V> {
   readonly handler: RecordHandler<K, V>;
   readonly keys: RunningKeys;
+  readonly sends: ClientSends;
 }
 
 /** The attempt whose handler has made the current call. */
 const callingAttempt = new AsyncLocalStorage<Attempt>();
+
+function sendsOfCallingJob(): JobSends | undefined {
+  const attempt = callingAttempt.getStore();
+  if (attempt !== undefined) attempt.sends ??= new JobSends();
+  return attempt?.sends;
+}
 
 /** Runs the handler for a job within its time limit, and accepts the job or passes it to `FailedJobs`. */
 export class JobRunner<K, V> {
@@ -28,11 +36,11 @@ export class JobRunner<K, V> {
   readonly #attempts = new Map<Job, Attempt>();
   readonly #failed: FailedJobs<K, V>;
   readonly #inContext = captureContext();
-  #isAborted = false;
 
   constructor(parts: JobRunnerParts<K, V>) {
     this.#parts = parts;
     this.#failed = new FailedJobs(parts);
+    parts.sends.ofCallingJob = sendsOfCallingJob;
   }
 
   /** Whether the caller is one of the running handlers. */
@@ -53,7 +61,7 @@ export class JobRunner<K, V> {
 
   /** Resolves when the handler has ended or timed out. */
   run(job: Job, isAlone: boolean): Promise<void> {
-    const { cluster, options, outages, keys } = this.#parts;
+    const { cluster, lifetime, options, outages, keys } = this.#parts;
     const { jobTimeoutMs = defaultJobTimeoutMs } = options;
     const serial = outages?.onStart() ?? 0;
     job.start();
@@ -67,7 +75,8 @@ export class JobRunner<K, V> {
         // A handler may also return because its signal has aborted, which says nothing about its dependencies.
         if (failure === undefined && !job.isEnded) outages?.onSuccess(`${job}`, serial);
         if (failure === undefined) job.acknowledge(ackTypes.accept);
-        else if (this.#isAborted || failure.error instanceof ReturnedGeneratorError) job.acknowledge(ackTypes.return);
+        else if (lifetime.aborted.aborted || failure.error instanceof ReturnedGeneratorError)
+          job.acknowledge(ackTypes.return);
         else if (!job.isEnded) this.#failed.add(attempt, failure);
         resolve();
       };
@@ -78,7 +87,14 @@ export class JobRunner<K, V> {
       });
       const onReturned = (failure?: Failure): void => {
         keys.delete(job);
-        end(failure);
+        const stored = failure === undefined ? attempt.sends?.stored() : undefined;
+        if (stored === undefined) return void end(failure);
+        // The handler is free for another job meanwhile.
+        resolve();
+        stored.then(
+          () => end(),
+          (error: unknown) => end({ error }),
+        );
       };
       const fail = (error: unknown): void => {
         if (error instanceof ReturnedGeneratorError) this.#parts.stop(error);
@@ -86,7 +102,7 @@ export class JobRunner<K, V> {
       };
       this.#attempts.set(job, attempt);
       keys.add(job);
-      if (this.#isAborted) attempt.abort(undefined);
+      if (lifetime.aborted.aborted) attempt.abort(undefined);
       else this.#inContext(() => this.#call(attempt, isAlone)).then(onReturned, fail);
     });
   }
@@ -104,7 +120,6 @@ export class JobRunner<K, V> {
   abort(reason: KafkaError): void {
     const jobs = this.#attempts.size + this.#failed.heldCount;
     if (jobs > 0) this.#parts.cluster.logger.warn({ jobs }, 'the worker has closed before its jobs were finished');
-    this.#isAborted = true;
     for (const attempt of this.#attempts.values()) attempt.abort(reason);
     this.#failed.abort(reason);
   }

@@ -88,7 +88,7 @@ export class Worker<K = Buffer, V = Buffer> {
   #lockDurationMs = Number.POSITIVE_INFINITY;
   #tickedMs: number;
   #isAwake = false;
-  #closeByMs: number | undefined;
+  #closeByMs = Number.POSITIVE_INFINITY;
   /** When the close began, or a leader has last confirmed an outcome. */
   #confirmedMs = 0;
   #graceMs: number = closeGrace.maxMs;
@@ -117,7 +117,7 @@ export class Worker<K = Buffer, V = Buffer> {
     this.#tickedMs = cluster.nowMs();
     this.#alarm = new Alarm(cluster.runtime.clock, cluster.runtime.timers, wake);
     this.#stallLimit = new StallLimit(concurrency);
-    const common = { cluster, outages, deliveryLimit, keys: new RunningKeys(cluster) };
+    const common = { cluster, lifetime: parts.lifetime, outages, deliveryLimit, keys: new RunningKeys(cluster) };
     this.#runner = new JobRunner({
       ...parts,
       ...common,
@@ -176,7 +176,7 @@ export class Worker<K = Buffer, V = Buffer> {
     const { epoch, assignment } = this.#membership;
     const { isPaused, isProbing } = this.#queue;
     let status: WorkerHealth['status'] = epoch > 0 ? 'stable' : 'joining';
-    if (this.#closeByMs !== undefined) status = isClosed ? 'closed' : 'closing';
+    if (this.#isClosing) status = isClosed ? 'closed' : 'closing';
     return {
       status: this.#error === undefined ? status : 'failed',
       memberId: this.#name.memberId,
@@ -239,6 +239,10 @@ export class Worker<K = Buffer, V = Buffer> {
     };
   }
 
+  get #isClosing(): boolean {
+    return this.#parts.lifetime.phase !== 'open';
+  }
+
   /** A closing worker returns the jobs that it receives. */
   #checkOrder(revision?: number): void {
     const error = this.#parts.options.orderBy && unorderedError(this.#parts.cluster, revision);
@@ -247,7 +251,7 @@ export class Worker<K = Buffer, V = Buffer> {
 
   #route(): void {
     this.#checkOrder();
-    if (this.#closeByMs === undefined) this.#leaders.route(this.#membership.assignment);
+    if (!this.#isClosing) this.#leaders.route(this.#membership.assignment);
   }
 
   /** All jobs that end in one turn of the event loop share a request. */
@@ -259,7 +263,7 @@ export class Worker<K = Buffer, V = Buffer> {
       this.#isAwake = false;
       if (nowMs >= this.#tickedMs + tickMs) this.#tick(nowMs);
       this.#queue.advance(nowMs);
-      if (this.#closeByMs !== undefined) this.#continueClose(nowMs, this.#closeByMs);
+      if (this.#isClosing) this.#continueClose(nowMs, this.#closeByMs);
       this.#leaders.send(this.#queue);
       this.#alarm.by(this.#tickedMs + tickMs);
       if (this.#queue.nextStartMs > nowMs) this.#alarm.by(this.#queue.nextStartMs);
@@ -284,7 +288,7 @@ export class Worker<K = Buffer, V = Buffer> {
   }
 
   #onEnded(job: Job, outcome: JobOutcome, error: KafkaError | undefined): void {
-    if (error === undefined && this.#closeByMs !== undefined) this.#confirmedMs = this.#parts.cluster.nowMs();
+    if (error === undefined && this.#isClosing) this.#confirmedMs = this.#parts.cluster.nowMs();
     if (!job.hasStarted) return;
     this.#counters[outcome]++;
     if (error === undefined) this.#stallLimit.onConfirmed();
@@ -320,15 +324,17 @@ export class Worker<K = Buffer, V = Buffer> {
 
   #beginClose(timeoutMs?: number): void {
     // Without a time limit of its own, a later call keeps that of the first one.
-    if (timeoutMs === undefined && this.#closeByMs !== undefined) return;
+    if (timeoutMs === undefined && this.#isClosing) return;
     const nowMs = this.#parts.cluster.nowMs();
-    if (this.#closeByMs === undefined) this.#confirmedMs = nowMs;
+    if (!this.#isClosing) {
+      this.#confirmedMs = nowMs;
+      this.#parts.lifetime.close();
+      this.#runner.close(this.#counters.accepted > 0);
+    }
     const byMs = nowMs + (timeoutMs ?? closeTimeoutMs);
-    this.#closeByMs = Math.min(this.#closeByMs ?? byMs, byMs);
+    this.#closeByMs = Math.min(this.#closeByMs, byMs);
     this.#graceMs = Math.max(closeGrace.minMs, Math.min(this.#graceMs, byMs - nowMs));
     this.#leaveLimit?.by(this.#leaveByMs);
-    this.#queue.close();
-    this.#runner.close(this.#counters.accepted > 0);
     this.#wake();
   }
 
@@ -337,6 +343,7 @@ export class Worker<K = Buffer, V = Buffer> {
     for (const session of sessions) session.assign([]);
     if (nowMs >= byMs) {
       const reason = new IllegalStateError('the worker is closed');
+      this.#parts.lifetime.abort();
       if (this.#abortedMs === undefined) this.#runner.abort(reason);
       this.#abortedMs ??= nowMs;
       for (const session of sessions) {
@@ -351,7 +358,7 @@ export class Worker<K = Buffer, V = Buffer> {
   }
 
   get #leaveByMs(): number {
-    return Math.max(this.#closeByMs ?? 0, this.#confirmedMs + this.#graceMs);
+    return Math.max(this.#closeByMs, this.#confirmedMs + this.#graceMs);
   }
 
   async #closeWhenDrained(): Promise<void> {
