@@ -517,7 +517,7 @@ export function parseAdminConfig(client: CommonConfigInput, input: CommonConfigI
 
 /** Determines where reading starts in a partition without a valid offset. */
 export type ResetPolicy =
-  | { readonly kind: 'latest' }
+  | { readonly kind: 'latest'; readonly isDefault?: true }
   | { readonly kind: 'earliest' }
   | { readonly kind: 'none' }
   /** At the first record that is at most `durationMs` old (KIP-1106). */

@@ -3,6 +3,7 @@ import { Client } from '@naru/client';
 import type { OwnSuite } from '../suite.ts';
 import { administrationScenarios } from './administration.ts';
 import { startApacheBroker } from './apache-broker.ts';
+import { acknowledgedInListener, consumerDefaultScenarios } from './consumer-defaults.ts';
 import { scenarios, scenariosSinceKafka4, usesTransactionVersion } from './scenarios.ts';
 import { securityScenarios } from './security.ts';
 import { lostStreamsAssignment } from './streams-heartbeat.ts';
@@ -20,6 +21,9 @@ export function sdkOnKafka(version: string, only = /./): OwnSuite {
       const isRecent = !version.startsWith('3.');
       const all = {
         ...scenarios,
+        ...consumerDefaultScenarios,
+        "a listener's acknowledgements are committed": acknowledgedInListener('classic'),
+        ...(isRecent && { 'the same with server-side assignment': acknowledgedInListener('consumer') }),
         "the broker's newest protocol of transactions": usesTransactionVersion(isRecent ? 2 : 1),
         ...(isRecent && scenariosSinceKafka4),
         ...(isRecent && { 'a lost assignment of a streams group': lostStreamsAssignment(broker.bootstrapServers) }),

@@ -1,3 +1,4 @@
+import { errorCodes } from '@naru/kafka-protocol';
 import { CommittedBatches } from '@naru/record';
 import type { broker } from '@naru/rpc';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -28,7 +29,7 @@ export interface FetcherParts<K, V> {
   readonly onOutOfRange?: (state: PartitionState<K, V>, logStartOffset: number) => void;
 }
 
-const latest: ResetPolicy = { kind: 'latest' };
+const firstEnd: ResetPolicy = { kind: 'latest', isDefault: true };
 
 /**
  * Prefetches records for the application. A partition is fetched again as soon as less than `max.partition.fetch.bytes`
@@ -75,6 +76,7 @@ export class Fetcher<K, V> {
     });
     this.#stopListening = cluster.metadata.onRefresh(() => {
       for (const lane of this.#lanes.values()) this.#dropFormerReplica(lane);
+      if (config.startsAtEnd) this.#beginMissingTopics();
       this.wake();
     });
   }
@@ -85,13 +87,22 @@ export class Fetcher<K, V> {
 
   /** Sets the start of a partition without a position according to `auto.offset.reset`. */
   begin(state: PartitionState<K, V>, reason?: string): void {
-    const policy = this.#config.startsAtEnd && reason === undefined ? latest : this.#resetPolicy;
+    const policy = this.#config.startsAtEnd && reason === undefined ? firstEnd : this.#resetPolicy;
     state.resetTo(policy);
     if (policy.kind !== 'none') return;
     const { topic, partition } = state;
     const message = `${topic}-${partition} has no position and auto.offset.reset is none; seek first`;
     state.failure = new NoOffsetForPartitionError(reason ? `${reason}: ${message}` : message, { topic, partition });
     if (reason !== undefined) this.#parts.onArrival();
+  }
+
+  /** All records of a topic that does not exist yet follow the consumer's start. */
+  #beginMissingTopics(): void {
+    for (const state of this.#parts.partitions().activity.unfetched) {
+      const isMissing =
+        this.#cluster.metadata.image.topicErrors.get(state.topic) === errorCodes.UNKNOWN_TOPIC_OR_PARTITION;
+      if (isMissing && state.reset?.kind === 'latest' && state.reset.isDefault) state.resetTo(this.#resetPolicy);
+    }
   }
 
   /** Schedules a pass after the code of the current turn. */
@@ -400,7 +411,7 @@ export class Fetcher<K, V> {
       });
       return true;
     }
-    const policy = this.#config.startsAtEnd && !wasDeleted ? latest : this.#resetPolicy;
+    const policy = this.#config.startsAtEnd && !wasDeleted ? firstEnd : this.#resetPolicy;
     this.#cluster.logger.warn({ topic, partition, offset: fetchOffset, reset: policy.kind }, 'offset out of range');
     this.#parts.onOutOfRange?.(state, result.logStartOffset);
     state.resetTo(policy);
