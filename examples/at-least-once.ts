@@ -10,14 +10,13 @@ await using consumer = client.consumer({
   groupId: settings.group ?? 'at-least-once',
   // After a kill -9, a static member regains its partitions immediately instead of after session.timeout.ms.
   groupInstanceId: 'one',
-  autoOffsetReset: 'earliest',
   enableAutoCommit: false,
   value: serdes.string(),
 });
 consumer.subscribe([settings.topic]);
 console.log(`pid ${process.pid}`);
 
-for await (const batch of consumer.batches({ maxRecords: 100, repeatUnfinished: true })) {
+for await (const batch of consumer.batches({ maxRecords: 100 })) {
   for (const record of batch.records) {
     await appendFile(settings.out, `${record.value}\n`);
     await delay(1);

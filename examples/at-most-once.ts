@@ -10,7 +10,6 @@ await using consumer = client.consumer({
   groupId: settings.group ?? 'at-most-once',
   // After a kill -9, a static member regains its partitions immediately instead of after session.timeout.ms.
   groupInstanceId: 'one',
-  autoOffsetReset: 'earliest',
   enableAutoCommit: false,
   value: serdes.string(),
 });

@@ -37,7 +37,7 @@ consumer.subscribe([settings.topic], {
 process.once('SIGTERM', () => consumer.close()).once('SIGINT', () => consumer.close());
 console.log(`pid ${process.pid}`);
 
-for await (const { topic, partition, records } of consumer.batches({ maxRecords: 100, repeatUnfinished: true })) {
+for await (const { topic, partition, records } of consumer.batches({ maxRecords: 100 })) {
   const [first, last] = [records[0]?.offset ?? 0n, records.at(-1)?.offset ?? 0n];
   db.exec('BEGIN IMMEDIATE');
   // No row changed: the partition was reassigned, and its new owner has already stored a later offset.

@@ -11,7 +11,6 @@ process.once('SIGTERM', () => stop.abort()).once('SIGINT', () => stop.abort());
 await using client = new Client({ bootstrapServers: settings.bootstrapServers });
 await using consumer = client.consumer({
   groupId: settings.group ?? 'graceful-shutdown',
-  autoOffsetReset: 'earliest',
   value: serdes.string(),
 });
 consumer.subscribe([settings.topic]);

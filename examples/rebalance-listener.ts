@@ -11,7 +11,6 @@ const commitEvery = 1_000;
 await using client = new Client({ bootstrapServers: settings.bootstrapServers });
 await using consumer = client.consumer({
   groupId: settings.group ?? 'rebalance-listener',
-  autoOffsetReset: 'earliest',
   enableAutoCommit: false,
   maxPollRecords: 50,
   value: serdes.string(),

@@ -24,7 +24,7 @@ const created = [...topics, deadLetters].map((name) => ({ name, partitions: 1 })
 await client.admin().createTopics(created, { ifNotExists: true });
 
 const producer = client.producer();
-const consumer = client.consumer({ groupId: settings.group ?? 'retry-topics', autoOffsetReset: 'earliest' });
+const consumer = client.consumer({ groupId: settings.group ?? 'retry-topics' });
 process.once('SIGINT', () => consumer.close()).once('SIGTERM', () => consumer.close());
 // A revocation cancels the timer of a paused partition, so the partition must not return paused.
 consumer.subscribe(topics, { onPartitionsAssigned: (partitions) => consumer.resume(partitions) });

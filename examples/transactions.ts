@@ -17,7 +17,6 @@ await using consumer = client.consumer({
   groupId: settings.group ?? 'transactions',
   // After a kill -9, a static member regains its partitions immediately instead of after session.timeout.ms.
   groupInstanceId: settings.member,
-  autoOffsetReset: 'earliest',
   enableAutoCommit: false,
   value: serdes.string(),
 });

@@ -20,7 +20,7 @@ test('orders are billed in the order in which they were placed', async () => {
   const producer = client.producer();
   for (const id of ['a', 'b', 'c']) await producer.send({ topic: 'orders', value: id });
 
-  const consumer = client.consumer({ groupId: 'billing', autoOffsetReset: 'earliest' });
+  const consumer = client.consumer({ groupId: 'billing' });
   consumer.subscribe(['orders']);
   const billed = [];
   for await (const { value } of consumer) {
