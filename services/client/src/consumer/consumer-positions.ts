@@ -71,7 +71,7 @@ export class ConsumerPositions<K, V> {
     const state = this.#partitions.get(partition);
     const { pinned } = this.#partitions.activity;
     // An application may seek only to look at the position.
-    if (!pinned.has(state)) pinned.set(state, state.progress.toCommit);
+    if (!this.#delivery.isReading && !pinned.has(state)) pinned.set(state, state.progress.toCommit);
     state.source = 'application';
     state.isTouched = true;
     state.progress.discard();

@@ -207,6 +207,15 @@ test('a batch is repeated from its first record that is not acknowledged', () =>
     expect([scene.committed, (await consumer.poll(5_000))[0]?.offset]).toEqual([3, 3n]);
   }));
 
+test('a seek of the listener is committed without a further poll', () =>
+  play(async (scene) => {
+    const consumer = scene.consumer();
+    consumer.subscribe(['t'], { onPartitionsAssigned: (partitions) => consumer.seekToEnd(partitions) });
+    expect(await consumer.poll(4_000)).toEqual([]);
+    await consumer.close();
+    expect(scene.committed).toBe(20);
+  }));
+
 test('after a poll, a seek or a commit beyond the position holds until the next read', () =>
   play(async (scene) => {
     const consumer = scene.consumer({ maxPollRecords: 5 });
