@@ -1,5 +1,4 @@
 import type { Timers } from '@naru/runtime';
-import type { SendCallback } from './producer/send-callback.ts';
 
 /** The application's sends through one client. No automatic commit may pass a record whose send is pending. */
 export class ClientSends {
@@ -38,13 +37,13 @@ export class JobSends {
   #pendingCount = 0;
   #waiter: { readonly resolve: () => void; readonly reject: (error: unknown) => void } | undefined;
 
-  track(callback: SendCallback): SendCallback {
+  track<Failure, Result>(callback: (error: Failure, result: Result) => unknown): typeof callback {
     this.#pendingCount++;
-    return (error, metadata) => {
+    return (error, result) => {
       this.#pendingCount--;
       if (error !== null) this.#waiter?.reject(error);
       else if (this.#pendingCount === 0) this.#waiter?.resolve();
-      return callback(error, metadata);
+      return callback(error, result);
     };
   }
 

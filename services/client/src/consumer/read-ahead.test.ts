@@ -28,6 +28,20 @@ describe.each<[string, (consumer: Consumer) => AsyncIterable<unknown>]>([
   );
 });
 
+test('sendMany may not read a consumer, whereas a loop may call it', () =>
+  play(async (scene) => {
+    const [consumer, producer] = [scene.consumer(), scene.client.producer()];
+    async function* copies() {
+      for await (const { value } of consumer) yield { topic: 'out', value };
+    }
+    await expect(producer.sendMany(copies())).rejects.toThrow('call send in a loop');
+    for await (const { records } of consumer.batches()) {
+      await producer.sendMany(records.map(({ value }) => ({ topic: 'out', value })));
+      break;
+    }
+    expect(scene.cluster.log('out', 0).records).toHaveLength(20);
+  }));
+
 test("the application's settings for stack traces neither matter nor change", () =>
   play(async (scene) => {
     const { prepareStackTrace, stackTraceLimit } = Error;

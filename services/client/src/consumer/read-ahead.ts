@@ -38,6 +38,10 @@ export function refuseReadAhead(next: () => unknown): void {
   while (frames[index + 1]?.getFunctionName() === 'next' && !frames[index + 1]?.getFileName()) index += 2;
   const reader = readers.find(([, file]) => file.test(frames[index]?.getFileName() ?? ''));
   if (reader !== undefined) throw refusal(reader[0]);
+  if (frames[index]?.getFunctionName() === 'sendMany')
+    throw new IllegalStateError(
+      'sendMany reports a failure only at its end, when its record would be committed: call send in a loop',
+    );
   // After its first await, it is followed by the event loop, and then by the function that awaits it.
   const awaiter = frames.slice(index + 1).find((frame) => frame.isAsync() || !isOfNode(frame));
   if (awaiter !== undefined && isOfNode(awaiter) && pumps.test(`${awaiter.getFunctionName()}`))

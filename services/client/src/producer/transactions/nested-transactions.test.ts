@@ -1,4 +1,5 @@
 import { sleep } from '@naru/runtime';
+import { defer } from 'rxjs';
 import { expect, test } from 'vitest';
 import { ScriptedCluster } from '../../testing/scripted-cluster.ts';
 import { ScriptedTransactions } from '../../testing/scripted-transactions.ts';
@@ -43,4 +44,11 @@ test('transactions that are only queued wait for their turn, even if a transacti
   );
   await cluster.run(Promise.all([...queued, write('c')]));
   expect(cluster.log('t', 0).values.toSorted()).toEqual(['a', 'b', 'c']);
+});
+
+test('an Observable is part of its transaction, and a generator aborts it', async () => {
+  const { cluster, producer } = await setUp();
+  await cluster.run(producer.transaction((one) => defer(() => one.send({ topic: 't', value: 'a' }))));
+  await expect(cluster.run(producer.transaction(async function* () {}))).rejects.toThrow('returned a generator');
+  expect(cluster.log('t', 0).values).toEqual(['a']);
 });

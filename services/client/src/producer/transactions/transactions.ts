@@ -13,6 +13,7 @@ import {
   TransactionAbortedError,
   UnknownTransactionEndError,
 } from '../../errors.ts';
+import { returnedWork } from '../../rules/returned-work.ts';
 import { textOf } from '../../thrown.ts';
 import type { PartitionSequence, ProducerIdentity } from '../partition-sequence.ts';
 import type { SendCallback } from '../send-callback.ts';
@@ -73,7 +74,11 @@ export class OpenTransaction {
     const outer = (enclosing.getStore() ?? []).filter(({ isWorking }) => isWorking);
     this.isWorking = true;
     try {
-      return await enclosing.run([...outer, this], work);
+      return await enclosing.run([...outer, this], async () => {
+        const result = await work();
+        await returnedWork(result, 'the function of transaction');
+        return result;
+      });
     } finally {
       this.isWorking = false;
     }
