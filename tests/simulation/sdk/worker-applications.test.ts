@@ -38,7 +38,7 @@ describe.each(sdkProtocols)('protocol %s', (protocol) => {
     let calls = 0;
     const { worker } = startWorker(stage, 'q', { retry: { backoffMs: 2_000 } }, ({ value }) => {
       calls++;
-      producer.send({ topic: 'late', value }, () => {});
+      producer.send({ topic: 'late', value: `${value}` }, () => {});
     });
     await eventually(stage, () => assert.equal(calls, 5));
     expect(worker.counters).toMatchObject({ accepted: 0, released: 0 });

@@ -289,24 +289,28 @@ test('acknowledgements are committed while the body of a loop waits', () =>
   }));
 
 describe.each(['run', 'records', 'poll'])('%s with a buffer that the listener stores', (way) => {
-  test.each(['a rebalance', 'close', 'unsubscribe'])('commits it at %s, without a wait', (event) =>
-    play(async (scene) => {
-      const consumer = explicit(scene, { heartbeatIntervalMs: 100, autoCommitIntervalMs: 60_000 });
-      const [buffer, stored] = [[] as ConsumerRecord[], [] as ConsumerRecord[]];
-      const onPartitionsRevoked = async () => {
-        await scene.sleep(100);
-        stored.push(...buffer);
-        expect(consumer.acknowledge(buffer.splice(0))).toBe(true);
-      };
-      consumer.subscribe(['t'], { onPartitionsRevoked });
-      void ways[way]?.(consumer, (record) => void buffer.push(record)).catch(() => {});
-      await scene.sleep(4_000);
-      if (event === 'a rebalance') scene.groups.rebalance();
-      else void consumer[event as 'close']();
-      if (event === 'unsubscribe') consumer.subscribe(['t']);
-      await scene.sleep(2_000);
-      expect([stored.length, buffer.length, scene.committed, scene.warnings]).toEqual([20, 0, 20, []]);
-      await consumer.close();
-    }),
+  test.each(['a rebalance', 'close', 'unsubscribe', 'close in a rebalance'])(
+    'commits it at %s, without a wait',
+    (event) =>
+      play(async (scene) => {
+        const consumer = explicit(scene, { heartbeatIntervalMs: 100, autoCommitIntervalMs: 60_000 });
+        const [buffer, stored] = [[] as ConsumerRecord[], [] as ConsumerRecord[]];
+        const onPartitionsRevoked = async () => {
+          const records = buffer.splice(0);
+          if (event === 'close in a rebalance') void consumer.close();
+          if (records.length > 0) await scene.sleep(100);
+          stored.push(...records);
+          expect(consumer.acknowledge(records)).toBe(true);
+        };
+        consumer.subscribe(['t'], { onPartitionsRevoked });
+        void ways[way]?.(consumer, (record) => void buffer.push(record)).catch(() => {});
+        await scene.sleep(4_000);
+        if (event.endsWith('a rebalance')) scene.groups.rebalance();
+        else void consumer[event as 'close']();
+        if (event === 'unsubscribe') consumer.subscribe(['t']);
+        await scene.sleep(2_000);
+        expect([stored.length, buffer.length, scene.committed, scene.warnings]).toEqual([20, 0, 20, []]);
+        await consumer.close();
+      }),
   );
 });

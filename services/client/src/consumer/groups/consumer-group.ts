@@ -31,6 +31,9 @@ import { SubscribedTopics } from './subscribed-topics.ts';
 
 const notAMember: MemberIdentity = { memberId: '', groupInstanceId: '', generation: -1, life: 0 };
 
+/** How long the end of a subscription waits for a listener that may still acknowledge, or may be awaiting that end. */
+const listenerMs = 5_000;
+
 /** One subscription, from subscribe to unsubscribe. */
 interface Session {
   readonly rebalancer: Rebalancer;
@@ -236,6 +239,8 @@ export class ConsumerGroup {
     session.topics.close();
     this.#gate.forget();
     this.#failure = undefined;
+    const { revocation } = session.handover;
+    if (revocation) await until(this.#cluster, revocation, Math.min(deadlineMs, this.#cluster.nowMs() + listenerMs));
     const held = this.#host.assignment();
     if (held.length > 0) {
       if (!session.membership.isLost) await this.#processed.beforeRevoke(held, deadlineMs);

@@ -29,6 +29,8 @@ export interface HandoverParts {
  * (`PollGate`), so that no rebalance interrupts the processing of a record.
  */
 export class Handover {
+  /** Set from the call of the listener until its partitions are removed. */
+  revocation: Promise<void> | undefined;
   readonly #cluster: Cluster;
   readonly #config: ConsumerConfig;
   readonly #parts: HandoverParts;
@@ -86,10 +88,13 @@ export class Handover {
     await this.enter();
     try {
       if (this.#parts.membership().isLost) return;
-      await this.callListener('revoked', partitions);
-      await commits.afterListener(partitions, this.#cluster.nowMs() + limitMs);
-      host.replaceAssignment(without(host.assignment(), partitions), 'revoked');
+      this.revocation = this.callListener('revoked', partitions).then(async () => {
+        await commits.afterListener(partitions, this.#cluster.nowMs() + limitMs);
+        host.replaceAssignment(without(host.assignment(), partitions), 'revoked');
+      });
+      await this.revocation;
     } finally {
+      this.revocation = undefined;
       this.#revoking = undefined;
       this.leave();
     }
