@@ -88,7 +88,8 @@ export class Handover {
     await this.enter();
     try {
       if (this.#parts.membership().isLost) return;
-      this.revocation = this.callListener('revoked', partitions).then(async () => {
+      this.revocation = Promise.resolve().then(async () => {
+        await this.callListener('revoked', partitions);
         await commits.afterListener(partitions, this.#cluster.nowMs() + limitMs);
         host.replaceAssignment(without(host.assignment(), partitions), 'revoked');
       });
