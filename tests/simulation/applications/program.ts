@@ -20,7 +20,7 @@ export class Program {
   readonly runtime: Runtime;
   /** The broken rules, each with the details of its first violation. */
   readonly violations = new Map<string, string>();
-  /** The methods and options that the program has used, with the names of `surface.ts`. */
+  /** The methods and options that the program has used, with the names of `surface.ts`, and its choices. */
   readonly used = new Set<string>();
   /** The cells of `rules.ts` that the program has exercised. */
   readonly exercised = new Set<string>();
@@ -48,8 +48,11 @@ export class Program {
   /** A call of `close` has a time limit, or may wait for its own caller. This explains unfinished work. */
   isHurried = false;
   readonly #random: SeededRandom;
+  /** The number of earlier seeds of this kind. */
+  readonly #round: number;
 
-  constructor(seed: number, sdk: Sdk, stage: Stage, isTraced: boolean) {
+  constructor(seed: number, round: number, sdk: Sdk, stage: Stage, isTraced: boolean) {
+    this.#round = round;
     this.sdk = sdk;
     this.stage = stage;
     this.sim = stage.cluster.sim;
@@ -66,6 +69,11 @@ export class Program {
 
   pick<const T>(choices: readonly T[]): T {
     return choices[this.#random.nextInt(choices.length)] as T;
+  }
+
+  /** Like `pick`, but consecutive programs of a kind take all choices. */
+  inTurn<const T>(choices: readonly T[]): T {
+    return choices[this.#round % choices.length] as T;
   }
 
   /** Keeps each property with this probability. */
@@ -116,6 +124,13 @@ export class Program {
   /** Call this where the program has just done what the rule protects against, and a check would see the harm. */
   exercise(entryPoint: string, rule: Rule): void {
     this.exercised.add(cellName(entryPoint, rule));
+  }
+
+  /** Records one of the choices of `plain/choices.ts`. */
+  choose(choice: string): true {
+    this.used.add(choice);
+    this.note(`choice: ${choice}`);
+    return true;
   }
 
   check(holds: boolean, rule: string, ...details: readonly unknown[]): void {

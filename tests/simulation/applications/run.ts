@@ -4,6 +4,8 @@ import { pathToFileURL } from 'node:url';
 import { SimulationTimeout } from '@naru/runtime/simulated';
 import { onUncaught } from '../../../services/client/src/testing/uncaught-errors.ts';
 import { loadConnect } from './connect-code.ts';
+import { plainHandler, plainLoop } from './plain/consumers.ts';
+import { plainStreams } from './plain/streams.ts';
 import { Program, type Sdk } from './program.ts';
 import { consumerProgram } from './programs/consumers.ts';
 import { producerProgram } from './programs/producers.ts';
@@ -31,6 +33,9 @@ const programs = {
   source: sourceProgram,
   sink: sinkProgram,
   stores: storesProgram,
+  'plain-loop': plainLoop,
+  'plain-handler': plainHandler,
+  'plain-streams': plainStreams,
 } satisfies Record<string, (program: Program) => Promise<void>>;
 
 export type Kind = keyof typeof programs;
@@ -47,7 +52,13 @@ export async function loadSdk(root = join(import.meta.dirname, '../../..')): Pro
 export async function runProgram(seed: number, sdk: Sdk, detail?: 'transcript' | 'stacks'): Promise<Program> {
   // Stacks are slow. Dead letters also contain them, so a program would depend on its caller and its directory.
   using _stacks = replace(Error, 'stackTraceLimit', detail === 'stacks' ? 10 : 0);
-  const program = new Program(seed, sdk, await Stage.start(seed), detail !== undefined);
+  const program = new Program(
+    seed,
+    Math.floor(seed / kinds.length),
+    sdk,
+    await Stage.start(seed),
+    detail !== undefined,
+  );
   using _console = replace(console, 'error', (line) => program.note('  standard error:', line));
   const onUnhandled = (error: unknown, promise?: object): void => {
     const due = program.dueExceptions.indexOf(error);

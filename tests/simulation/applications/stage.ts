@@ -1,6 +1,4 @@
 import { type Admin, Client, type ConsumerRecord, type TopicPartition } from '@naru/client';
-import { sleep } from '@naru/runtime';
-import { setGroup } from '../../conformance/on-kafka/worker.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { BlockingProcess } from './blocking-process.ts';
 
@@ -26,8 +24,8 @@ const brokerConfig = {
   ),
 };
 
-export function partitionsOf(topic: string): TopicPartition[] {
-  return [0, 1].map((partition) => ({ topic, partition }));
+export function partitionsOf(topic: string, length = 2): TopicPartition[] {
+  return Array.from({ length }, (_, partition) => ({ topic, partition }));
 }
 
 /** One broker, the process of the application, and a careful client of this checkout on another machine. */
@@ -59,17 +57,12 @@ export class Stage {
     await this.admin.createTopics(names.map((name) => ({ name, partitions: 2 }))).orThrow();
   }
 
-  async startShareGroupAtBeginning(name: string): Promise<void> {
-    const pause = (ms: number): Promise<void> => sleep(this.cluster.client.runtime.timers, ms);
-    await setGroup({ client: this.observer, pause }, name, 'share.auto.offset.reset', 'earliest');
-  }
-
   /** Returns the committed records of a topic, once its transactions have ended. */
   async read(topic: string): Promise<ConsumerRecord[]> {
     if (!this.#topics.has(topic)) return [];
     const ends = await this.admin.listOffsets(partitionsOf(topic).map((each) => ({ ...each, spec: 'latest' })));
     if (ends.every(({ offset }) => offset === 0n)) return [];
-    await using consumer = this.observer.consumer({ autoOffsetReset: 'earliest', isolationLevel: 'read_committed' });
+    await using consumer = this.observer.consumer({ autoOffsetReset: 'earliest' });
     const records: ConsumerRecord[] = [];
     consumer.assign(partitionsOf(topic));
     for (const end of ends)
@@ -78,19 +71,19 @@ export class Stage {
   }
 
   /** The group's offsets in the topic `in`, by partition. */
-  async committed(): Promise<number[]> {
-    const offsets = await this.admin.listGroupOffsets(groupId, { partitions: partitionsOf('in') });
+  async committed(partitions = 2): Promise<number[]> {
+    const offsets = await this.admin.listGroupOffsets(groupId, { partitions: partitionsOf('in', partitions) });
     return offsets.map(({ offset }) => Number(offset ?? 0));
   }
 
   /** Reports the group's offsets whenever the broker has written to their topic. */
-  onCommit(listener: (offsets: readonly number[]) => void): void {
+  onCommit(listener: (offsets: readonly number[]) => void, partitions = 2): void {
     let seen = 0;
     this.cluster.sim.afterEvent((host) => {
       if (host !== 'b1') return;
       const found = this.cluster.broker(1).replicas.find('__consumer_offsets', '', 0);
       const end = found.kind === 'partition' ? found.partition.highWatermark : 0;
-      if (end > seen) void this.committed().then(listener);
+      if (end > seen) void this.committed(partitions).then(listener);
       seen = end;
     });
   }

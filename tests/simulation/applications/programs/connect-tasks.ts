@@ -40,9 +40,15 @@ export class Tasks {
   constructor(program: Program, connector: 'source' | 'sink') {
     this.program = program;
     this.connect = program.sdk.connect;
-    this.mood = program.pick(['careless', 'careless', 'careless', 'slow', 'busy']);
-    const others = this.mood === 'slow' ? ['converter'] : ['converter', 'transform'];
-    this.focus = this.mood === 'careless' ? '' : program.pick([connector, ...others]);
+    const careless = ['careless', ''] as const;
+    const focused = [
+      ['slow', connector],
+      ['busy', connector],
+      ['slow', 'converter'],
+      ['busy', 'converter'],
+      ['busy', 'transform'],
+    ] as const;
+    [this.mood, this.focus] = program.inTurn([careless, careless, ...focused.flatMap((one) => [careless, one])]);
     const log = (fields: { err?: unknown }, message: string): void =>
       program.note(`  log: ${message}`, ...(fields.err ? [fields.err] : []));
     this.#log = { debug: ignore, info: log, warn: log, error: log } as unknown as Logger;

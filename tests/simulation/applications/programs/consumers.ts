@@ -21,7 +21,7 @@ const workerGraceMs = 2_000;
 export async function consumerProgram(program: Program, ways: readonly Way[] | 'exactly once'): Promise<void> {
   const { stage } = program;
   const isExact = ways === 'exactly once';
-  if (!isExact && program.chance(0.25)) return steadyConsumer(program, ways[0] as Way);
+  if (!isExact && program.inTurn([false, true, false, false])) return steadyConsumer(program, ways[0] as Way);
   const inputs = new Inputs(program);
   await stage.createTopics('in', 'other', isExact ? 'out' : 'dead');
   await inputs.write();
@@ -47,7 +47,8 @@ export async function consumerProgram(program: Program, ways: readonly Way[] | '
   const hasVisitor = steer(program, consumer, group, isExact ? [] : commits(program, consumer, inputs));
 
   if (hasWorker && program.chance(0.6)) expectToSettle(program, 'the early close', closeEarly(program, client, inputs));
-  const handler = new Handler(program, client);
+  const { UnrecoverableError, PostponeError } = program.sdk;
+  const handler = new Handler(program, client, [new UnrecoverableError('invalid'), new PostponeError(50)]);
   handler.completesRecords = !inputs.isAcknowledged;
   const acknowledger = inputs.isAcknowledged ? new Acknowledger(program, consumer) : undefined;
   const reader = new Reader(program, consumer, {
@@ -95,16 +96,13 @@ function steer(program: Program, consumer: AnyConsumer, group: Options, actions:
 }
 
 function readingOptions(program: Program): Options {
-  // The SDKs of earlier releases have none of these options.
-  if (!('acknowledge' in program.sdk.Consumer.prototype)) return {};
-  if (program.chance(0.65)) return program.some({ repeatUnfinished: true }, 0.25);
+  if (program.chance(0.65)) return program.some({ repeatUnfinished: program.chance(0.5) }, 0.2);
   const limits = { maxUnacknowledgedRecords: program.pick([3, 8]), acknowledgementWarningMs: 500 };
   return { acknowledgementMode: 'explicit', ...program.some(limits) };
 }
 
 /** The client closes this worker before its consumer, and the job delays that. */
 async function startJob(program: Program, client: Client): Promise<void> {
-  await program.stage.startShareGroupAtBeginning('jobs');
   const worker = client.worker({ groupId: 'jobs', topics: ['in'] }, async () => {
     await program.until(() => program.isClosing);
     await program.sleep(300);
@@ -121,11 +119,12 @@ function groupSettings(program: Program): Options {
   const partitionAssignmentStrategy = program.pick(['range', 'cooperative-sticky', 'own']);
   const classic = { groupProtocol: 'classic', partitionAssignmentStrategy, ...session } as const;
   const protocol = program.pick([classic, { groupProtocol: 'consumer' }]);
-  return { groupId, autoOffsetReset: 'earliest', defaultApiTimeoutMs: 4_000, maxPollIntervalMs: 8_000, ...protocol };
+  const reset = program.some({ autoOffsetReset: 'earliest' }, 0.1);
+  return { groupId, ...reset, defaultApiTimeoutMs: 4_000, maxPollIntervalMs: 8_000, ...protocol };
 }
 
 /** Causes two rebalances with a member that commits nothing. */
-async function visitGroup(program: Program, group: Options): Promise<void> {
+export async function visitGroup(program: Program, group: Options): Promise<void> {
   await program.sleep(program.moment());
   program.note('another member joins');
   const assignors = [assignor(program, 0)];
@@ -148,7 +147,7 @@ function decoding(program: Program, inputs: Inputs): Options {
     ...deserializers(program, inputs, ignore),
     onDeserializationError: ({ partition, offset }) =>
       body([], policy, (isOk, how) => {
-        if (isOk && (policy === 'skip' || how === 'returns nothing'))
+        if (isOk && policy === 'skip' && how !== 'returns nothing')
           skip(inputs.all.filter(({ id }) => id === `${partition}@${offset}`));
       }),
   };

@@ -1,5 +1,6 @@
 /** The callbacks that consumers and workers share. */
 import type { AsyncDeserializer, Client, DeadLetterFunction, Producer } from '@naru/client';
+import { from } from 'rxjs';
 import { type Behaviour, type Body, careless } from '../callbacks.ts';
 import { watched } from '../calls.ts';
 import type { Input, Inputs } from '../model/inputs.ts';
@@ -50,6 +51,7 @@ export class Handler {
   readonly #producer: Producer | undefined;
   /** The application closes its database pool together with its client, so that healthy records fail. */
   readonly #closesPool: boolean;
+  readonly #returnsObservables: boolean;
   /** With explicit acknowledgements, the end of a handler means nothing. */
   completesRecords = true;
   #turn = { event: 0, computedMs: 0 };
@@ -59,6 +61,7 @@ export class Handler {
     this.#body = careless(program, 'handler', { isAwaited: true, carelessness: 0.8, errors });
     this.#work = program.pick(['returns', 'computes', 'waits', 'sends']);
     this.#closesPool = program.chance(0.4);
+    this.#returnsObservables = program.chance(0.2);
     program.note(`the handler ${this.#work}`);
     if (this.#work === 'sends')
       this.#producer = watched(program, 'Producer', client.producer(producerSettings(program)));
@@ -101,6 +104,11 @@ export class Handler {
     if (this.#work === 'computes') this.#compute(entryPoint);
     if (this.#work === 'returns' || this.#work === 'computes') return end();
     return this.#wait(signal === undefined ? [] : inputs, signal).then(end);
+  }
+
+  /** Gives unfinished work the form in which the handler returns it. */
+  returned(work: Promise<void> | undefined): unknown {
+    return work !== undefined && this.#returnsObservables ? from(work) : work;
   }
 
   #compute(entryPoint: string): void {

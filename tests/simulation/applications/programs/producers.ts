@@ -6,7 +6,7 @@ import { producerBacklog } from './steady.ts';
 import { Writer } from './writer.ts';
 
 export async function producerProgram(program: Program): Promise<void> {
-  if (program.chance(0.2)) return producerBacklog(program);
+  if (program.inTurn([false, true, false, false, false])) return producerBacklog(program);
   await program.stage.createTopics('out', 'other');
   const client = startClient(program);
   const writer = new Writer(program, client);

@@ -42,7 +42,7 @@ export class Reader {
     this.#inputs = inputs;
     this.#handler = handler;
     this.#acknowledger = acknowledger;
-    this.#repeatsByDefault = repeatUnfinished ?? false;
+    this.#repeatsByDefault = repeatUnfinished ?? true;
   }
 
   /** Reads again after an error or a `break`, until the program closes or gives up. */
@@ -60,10 +60,10 @@ export class Reader {
   }
 
   async records(): Promise<void> {
-    const options = { ...this.#signal(), ...this.#program.some({ repeatUnfinished: true }) };
+    const options = { ...this.#signal(), ...this.#program.some({ repeatUnfinished: true }, 0.15) };
     for await (const record of Object.keys(options).length > 0 ? this.#consumer.records(options) : this.#consumer) {
       const held = await this.#process('records', record, [record], options.repeatUnfinished);
-      if (this.#program.chance(0.1)) return this.#program.note('break');
+      if (this.#program.chance(0.1)) return this.#break(held, [record]);
       finish(held);
     }
   }
@@ -72,9 +72,11 @@ export class Reader {
     const program = this.#program;
     const options = {
       ...this.#signal(),
-      ...program.some({ repeatUnfinished: true, maxRecords: 2, includeEmpty: true }),
+      ...program.some({ repeatUnfinished: true }, 0.15),
+      ...program.some({ maxRecords: 2, includeEmpty: true }),
     };
     for await (const batch of this.#consumer.batches(options)) {
+      const records = [...batch.records];
       const held = await this.#process('batches', batch, batch.records, options.repeatUnfinished);
       if (program.chance(0.4)) {
         finish(held);
@@ -82,7 +84,7 @@ export class Reader {
         const committed = program.chance(0.5) ? commit() : this.#consumer.commitSync([nextOffset()]);
         if (program.chance(0.5)) await committed;
       }
-      if (program.chance(0.2)) return program.note('break');
+      if (program.chance(0.2)) return this.#break(held, records);
       finish(held);
     }
   }
@@ -114,18 +116,26 @@ export class Reader {
     await pipeline(Readable.from(consumer), new Writable({ objectMode: true, write }));
   }
 
+  /** Leaves a loop. Records that are not acknowledged are read again. */
+  #break(held: readonly Input[], records: readonly AnyRecord[]): void {
+    this.#program.note('break');
+    if (this.#acknowledger !== undefined || this.#program.chance(0.5)) return;
+    finish(held);
+    this.#consumer.acknowledge(records);
+  }
+
   /** Returns the records that count as processed when the reader continues. */
   async #process(
     way: Way,
     argument: unknown,
     given: readonly AnyRecord[],
-    repeatsUnfinished = false,
+    repeatsUnfinished = this.#repeatsByDefault,
   ): Promise<Input[]> {
     const [records, acknowledger] = [[...given], this.#acknowledger];
     const held = records.map((record) => this.#inputs.receive('a loop', record));
     for (const [index, input] of held.entries()) this.#inputs.checkOrder(input, 'partition', held.slice(0, index));
     this.#handler.checkStart(way, held);
-    this.#left = repeatsUnfinished || acknowledger || (this.#repeatsByDefault && way !== 'poll') ? [] : held;
+    this.#left = acknowledger || (repeatsUnfinished && way !== 'poll') ? [] : held;
     const acknowledge = (): void => {
       for (const [index, record] of records.entries()) acknowledger?.acknowledge(record, held[index] as Input);
     };
@@ -152,7 +162,7 @@ export class Reader {
       this.#handler.checkStart('run', [input]);
       const handled = this.#handler.handle('run', record, [input], signal);
       const acknowledge = (): void => this.#acknowledger?.acknowledge(record, input);
-      return handled === undefined ? acknowledge() : handled.then(acknowledge);
+      return handled === undefined ? acknowledge() : this.#handler.returned(handled.then(acknowledge));
     });
   }
 

@@ -136,7 +136,6 @@ export async function steadyConsumer(program: Program, way: Way): Promise<void> 
 /** A job is changed and fails. Its second attempt outlasts the duration of its lock. */
 export async function slowWorker(program: Program): Promise<void> {
   await using client = await prepare(program, 2);
-  await program.stage.startShareGroupAtBeginning(groupId);
   const options = { groupId, topics: ['in'], concurrency: 2, retry: { backoffMs: 10 } };
   const worker = client.worker(options, (record, { attempt }) => {
     checkOriginal(program, record);

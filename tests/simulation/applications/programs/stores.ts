@@ -28,7 +28,7 @@ interface Read {
 export async function storesProgram(program: Program): Promise<void> {
   const { stage } = program;
   const [name, shape] = program.pick(Object.entries(shapes));
-  const trouble = program.pick(shape.releases ? troubles.slice(0, 3) : troubles);
+  const trouble = program.inTurn(shape.releases ? troubles.slice(0, 3) : troubles);
   const [code, startsAtEnd] = [new Code(program, trouble), program.chance(0.3)];
   program.note('the topology has', { name, trouble, startsAtEnd, poison: code.poison });
   await useDriver(program, shape);
@@ -55,7 +55,10 @@ export async function storesProgram(program: Program): Promise<void> {
   await app.close();
   const results = await stage.read('out');
   checkRecords(program, code, results, await stage.read('dead'));
-  const isExact = options.processingGuarantee === 'exactly_once_v2';
+  // A global table has no changelog, so its default is `at_least_once`.
+  const isExact = options.processingGuarantee
+    ? options.processingGuarantee === 'exactly_once_v2'
+    : name !== 'global table';
   const count = (key: string) => results.filter((one) => `${one.key}` === key).length;
   program.check(!isExact || expected.every(({ key }) => count(key) <= 1), 'a result exists once');
   if (trouble === 'is slow') program.check(new Set(code.started).size === code.started.length, 'no work is repeated');
@@ -72,11 +75,11 @@ function optionsOf(program: Program, code: Code): StreamsOptions {
       program.exercise('Streams handlers', rule);
     return error.message.endsWith('poison') ? 'skip' : 'fail';
   };
-  const isExact = program.chance(0.5);
+  const guarantee = program.some({ processingGuarantee: program.pick(['at_least_once', 'exactly_once_v2']) }, 0.4);
   const handlers = { onProcessingError: policy, onProductionError: policy, onError: () => 'replace-thread' as const };
   const settings = {
-    processingGuarantee: isExact ? 'exactly_once_v2' : 'at_least_once',
-    commitInterval: program.pick(isExact ? [20, 200] : [200, 30_000]),
+    ...guarantee,
+    commitInterval: program.pick(guarantee.processingGuarantee === 'at_least_once' ? [200, 30_000] : [20, 200]),
     ...program.pick([{ groupProtocol: 'classic' }, { groupProtocol: 'streams' }]),
     ...(code.trouble === 'fails' || program.chance(0.5) ? handlers : {}),
   } as const;
@@ -89,7 +92,7 @@ function optionsOf(program: Program, code: Code): StreamsOptions {
 function topologyOf(program: Program, code: Code, shape: Shape, startsAtEnd = false): Topology {
   const builder = new program.sdk.StreamsBuilder();
   const serdes = { key: code.text(), value: code.text() };
-  const source = builder.stream('in', { ...serdes, offsetReset: startsAtEnd ? 'latest' : 'earliest' });
+  const source = builder.stream('in', { ...serdes, ...(startsAtEnd && { offsetReset: 'latest' }) });
   // The first branch damages its record, which the second one must not notice.
   if (program.chance(0.3)) source.forEach((record) => void change(record, true));
   const [timing, concurrency] = [code.timing(), program.pick([1, 4])];

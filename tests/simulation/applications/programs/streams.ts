@@ -34,7 +34,8 @@ export async function streamsProgram(program: Program): Promise<void> {
   disturb(program);
 
   const options = streamsOptions(program, inputs);
-  const topology = topologyOf(program, inputs);
+  const hasStore = program.chance(0.4);
+  const topology = topologyOf(program, inputs, hasStore);
   const onEvent = listener(program, 'event listener');
   const instances: Streams[] = [];
   const keepRunning = async (): Promise<void> => {
@@ -59,13 +60,17 @@ export async function streamsProgram(program: Program): Promise<void> {
     [Symbol.asyncDispose]: () => all.close(),
   };
   await shutDown(program, [all], () => isFinished);
-  await verify(program, inputs, options.processingGuarantee === 'exactly_once_v2');
+  await verify(
+    program,
+    inputs,
+    options.processingGuarantee ? options.processingGuarantee === 'exactly_once_v2' : hasStore,
+  );
 }
 
 function streamsOptions(program: Program, inputs: Inputs): StreamsOptions {
   const settings = {
     ...clientOptions(program),
-    processingGuarantee: program.pick(['at_least_once', 'exactly_once_v2']),
+    ...program.some({ processingGuarantee: program.pick(['at_least_once', 'exactly_once_v2']) }, 0.4),
     commitInterval: program.pick([20, 200]),
     // The larger buffer has room for a dead letter.
     producer: { ...producerSettings(program), ...program.some({ bufferMemory: 800 }) },
@@ -97,7 +102,7 @@ function streamsOptions(program: Program, inputs: Inputs): StreamsOptions {
 }
 
 /** Copies the id of each record to the same partition of `out`, through careless functions. */
-function topologyOf(program: Program, inputs: Inputs): Topology {
+function topologyOf(program: Program, inputs: Inputs, hasStore: boolean): Topology {
   const [usesPool, scratch] = [program.chance(0.5), new Scratch()];
   const stepOf = (name: string, isAwaited: boolean): Step => {
     const body = careless(program, name, { isAwaited, carelessness: program.carelessness / 2 });
@@ -132,8 +137,7 @@ function topologyOf(program: Program, inputs: Inputs): Topology {
     timestamp: (record) => time(record.value, record, record.timestamp),
   });
   const reduce = stepOf('reducer', false);
-  if (program.chance(0.3))
-    stream.groupByKey({ key, value: program.sdk.serdes.string() }).reduce((_, id) => reduce(id, id, id));
+  if (hasStore) stream.groupByKey({ key, value: program.sdk.serdes.string() }).reduce((_, id) => reduce(id, id, id));
   for (const [name, add] of Object.entries(program.some(asynchronous, 0.3))) stream = add(stream, stepOf(name, true));
   stream
     .selectKey((record) => select(record.value, record, record.key))

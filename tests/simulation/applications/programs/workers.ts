@@ -12,19 +12,17 @@ import { slowWorker } from './steady.ts';
 const closeGraceMs = 2_000;
 
 export async function workerProgram(program: Program): Promise<void> {
-  if (program.chance(0.2)) return slowWorker(program);
+  if (program.inTurn([false, true, false, false, false])) return slowWorker(program);
   const { stage, sdk } = program;
   const inputs = new Inputs(program);
   await stage.createTopics('in', 'other', 'dead');
   await inputs.write();
   await stage.committed();
-  await stage.startShareGroupAtBeginning(groupId);
 
   const settings = clientOptions(program);
   const client = startClient(program, settings);
   const handler = new Handler(program, client, [new sdk.UnrecoverableError('invalid'), new sdk.PostponeError(50)]);
-  // The SDKs of earlier releases have no `orderBy`.
-  const options = workerOptions(program, inputs, settings.protocol === 'naru' && sdk.serdes === serdes);
+  const options = workerOptions(program, inputs, settings.protocol === 'naru');
   const { deadLetter, signal, value: decodes } = options;
   inputs.passesFailures = typeof deadLetter !== 'function';
   signal?.addEventListener('abort', () => (program.isClosing = true));
@@ -34,7 +32,7 @@ export async function workerProgram(program: Program): Promise<void> {
     signal.addEventListener('abort', () => (input.hasFailed ||= signal.reason.name === 'JobTimeoutError'));
     // A job starts with its deserializer. Kafka's protocol cannot return an acquired job without using a delivery.
     if (settings.protocol === 'naru' && !decodes) handler.checkStart('worker', [input]);
-    return handler.handle('worker', record, [input], signal);
+    return handler.returned(handler.handle('worker', record, [input], signal));
   });
   const worker = watched(program, 'Worker', started);
   expectToSettle(program, 'Worker.done', worker.done);
