@@ -25,11 +25,13 @@ export async function plainStreams(program: Program): Promise<void> {
   );
   const build = topologyBuilder(program, ledger, developer, { counts, throws, changes });
   const group = program.pick([{ groupProtocol: 'classic', consumer: session }, { groupProtocol: 'streams' }]);
+  const settings = { applicationId: groupId, stateDir: false, commitInterval: 100 } as const;
+  const options = { ...clientOptions(program, undefined, 0), ...group, ...settings };
   await stage.createTopics('out', 'other', 'counts');
   await history.beforeStart();
   stage.onCommit((offsets) => ledger.checkCommit(offsets));
   for (const isLast of [false, true]) {
-    const stop = supervise(program, developer, build, group);
+    const stop = supervise(program, developer, build, options);
     // Streams refuses a number of partitions that its changelogs do not have.
     await history.whileRunning(false);
     if (isLast || program.chance(0.5)) await ledger.expectNo(() => ledger.uncommitted, 'every record is handled');
@@ -89,10 +91,8 @@ function supervise(
   program: Program,
   developer: Developer,
   build: () => Topology,
-  group: Partial<StreamsOptions>,
+  options: StreamsOptions,
 ): () => Promise<void> {
-  const settings = { applicationId: groupId, stateDir: false, commitInterval: 100 } as const;
-  const options = { ...clientOptions(program, undefined, 0), ...group, ...settings };
   let app: Streams | undefined;
   let isStopping = false;
   const run = async (): Promise<void> => {
