@@ -37,6 +37,7 @@ import { benchOrderedJobs } from './workloads/ordered-jobs.ts';
 import { benchManyPartitions } from './workloads/partitions.ts';
 import { benchQueueShapes } from './workloads/queue-shapes.ts';
 import { benchQuotas } from './workloads/quotas.ts';
+import { benchReading } from './workloads/reading.ts';
 import { benchRebalance } from './workloads/rebalance.ts';
 import { benchRecovery } from './workloads/recovery.ts';
 import { benchRegistryAccess } from './workloads/registry-access.ts';
@@ -159,6 +160,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   'capture-memory': () => benchCaptureMemory(scale),
   scaling: benchScaling,
   sdk: withLimits(benchSdk),
+  reading: () => benchReading(loadOptions),
   'node-clients': () => benchNodeClients(loadOptions),
   memory: () => benchMemory(Number(values.minutes ?? 1)),
 };
