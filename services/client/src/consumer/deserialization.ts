@@ -97,11 +97,14 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
    * Requires `keepBytes`.
    */
   preserve(record: ConsumerRecord<K, V>): () => Promise<ConsumerRecord<K, V>> {
-    const fields = { ...record };
+    // Naming the fields is several times faster than spreading the record.
+    const { topic, partition, offset, timestamp, timestampType, leaderEpoch, key, value } = record;
+    const fields = { topic, partition, offset, timestamp, timestampType, leaderEpoch, key, value };
+    const { error: firstError } = record;
     const kept = ReadRecord.originalOf(record);
     const original = kept ?? copyOfContent(record as Content);
     return async () => {
-      const raw = { ...fields, ...copyOfContent(original) };
+      const raw = { ...fields, ...(firstError && { error: firstError }), ...copyOfContent(original) };
       const content: { key: unknown; value: unknown } = { key: fields.key, value: fields.value };
       for (const [part, deserializer] of [
         ['key', this.#key],
