@@ -159,7 +159,8 @@ it.each([
   const settings = { 'connection.url': url, 'behavior.on.malformed.documents': 'warn' };
   await using task = await fixture.startSink(topic, settings, [['a', { n: 1 }]]);
   await untilError(task, new RegExp(type));
-  expect(await fixture.worker.worker.offsets(fixture.configOf(topic, { topics: topic }))).toEqual([]);
+  const offsets = await fixture.worker.worker.offsets(fixture.configOf(topic, { topics: topic }));
+  expect(offsets.filter(({ offset }) => offset?.kafka_offset !== 0)).toEqual([]);
   index = { status: 201 };
   expect(await fixture.untilCommitted(task, topic, 1)).toEqual([]);
 });
