@@ -24,7 +24,7 @@ let admin: ReturnType<Client['admin']>;
 const done = <Result>(work: Promise<Result>): Promise<Result> => cluster.sim.complete(work);
 const coordinatorId = (): number => cluster.leaderOf(offsetsTopic, 0) ?? -1;
 const shard = (): GroupShard => cluster.broker(coordinatorId()).groups.shards[0] as GroupShard;
-const described = async () => (await done(admin.describeStreamsGroups([groupId])))[0];
+const described = async () => (await done(admin.describeStreamsGroups([groupId]).settled()))[0];
 
 async function startCluster(brokers: number, config: object = {}): Promise<void> {
   const brokerConfig = {
