@@ -38,14 +38,14 @@ test('topics that are joined must have the same number of partitions', () => {
   );
 });
 
-test("changelog topics have Java's settings", () => {
+test("changelog topics have Java's settings, except for the retention time", () => {
   const builder = new StreamsBuilder();
   const grouped = builder.stream('in', text).groupByKey();
   grouped.count({ store: 'all' });
   grouped.windowedBy(windows.tumbling({ size: '5m', grace: '1m' })).count({ store: 'windows' });
   const [all, timed] = internalTopics(builder.build(), 'app', new Map([['in', 1]]));
   expect(all?.configs).toEqual({ 'message.timestamp.type': 'CreateTime', 'cleanup.policy': 'compact' });
-  expect(timed?.configs).toMatchObject({ 'cleanup.policy': 'compact,delete', 'retention.ms': 360_000 + 86_400_000 });
+  expect(timed?.configs).toMatchObject({ 'cleanup.policy': 'compact,delete', 'retention.ms': -1 });
 });
 
 function planned(builder: StreamsBuilder, existing: Record<string, number>): ReturnType<typeof partitions> {

@@ -1,5 +1,6 @@
 import type { NewTopic } from '@naru/client';
 import { TopologyError } from '../errors.ts';
+import { changelogSettings } from '../stores/changelog-configs.ts';
 import { type Counts, commonPartitions } from '../topology/copartitioning.ts';
 import type { SourceNode, TopologyNode } from '../topology/node.ts';
 import { namedTopics, readsTopic, type Topology } from '../topology/topology.ts';
@@ -27,6 +28,8 @@ export interface Changelog {
   /** True for an input topic, which the application neither writes nor creates. */
   readonly isSource: boolean;
   readonly configs: TopicConfigs;
+  /** Set if the task deletes the changes that are older by this much stream time. */
+  readonly retentionMs: number | undefined;
 }
 
 /** A sub-topology with the stores of its tasks and the topics that they read and write. */
@@ -77,8 +80,9 @@ export function taskGroups(topology: Topology, applicationId: string, known: Ite
       repartitionSinks: [...written].filter(isInternal).map(fullName),
       changelogs: stores.flatMap((store) => {
         const changelog = topology.changelogOf(store, applicationId);
-        const configs = { ...common, ...topology.stores.get(store)?.topicConfigs };
-        return changelog === undefined ? [] : [{ store, ...changelog, configs }];
+        if (changelog === undefined) return [];
+        const { configs, retentionMs } = changelogSettings({ topicConfigs: {}, ...topology.stores.get(store) });
+        return [{ store, ...changelog, configs: { ...common, ...configs }, retentionMs }];
       }),
       copartitionGroups: joined.map((group) => subscription(sources.filter((source) => group.has(source)))),
     };

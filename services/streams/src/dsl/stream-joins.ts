@@ -7,7 +7,6 @@ import { joinLifetimeOf, retentionOf } from '../operators/window-lifetime.ts';
 import type { JoinWindows } from '../operators/windows.ts';
 import { checked } from '../option-checks.ts';
 import type { SerdeOf } from '../serialization/serde-of.ts';
-import { deletedAfter } from '../stores/changelog-configs.ts';
 import { type JoinWindowStore, joinWindowStore, type OuterJoinStore, outerJoinStore } from '../stores/join-stores.ts';
 import type { StoreSerdes } from '../stores/store-codec.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
@@ -100,14 +99,12 @@ function storesOf<K, L, R>(
   names: Names,
   options: StreamJoined<K, L, R>,
 ): JoinStores<K, L, R> {
-  const { before, after, grace } = options.windows;
+  const { grace } = options.windows;
   const ofLeft = completeSerdes(`Store ${names.leftStore}`, left);
   const ofRight = completeSerdes(`Store ${names.rightStore}`, right);
   const retention = retentionOf(joinLifetimeOf(options.windows));
-  // The changelog has the same settings as in Java.
-  const topicConfigs = deletedAfter(before + after + grace);
   const storeOf = <V>(name: string, serdes: StoreSerdes<K, V>): StoreDefinition<string, JoinWindowStore<K, V>> =>
-    withLogging({ ...joinWindowStore(name, serdes, retention), topicConfigs }, options);
+    withLogging(joinWindowStore(name, serdes, retention), options);
   return {
     left: { ...storeOf(names.leftStore, ofLeft), timing: { grace } },
     right: storeOf(names.rightStore, ofRight),

@@ -7,7 +7,6 @@ import type { SessionWindows, SlidingWindows, TimeWindows } from '../operators/w
 import { checked, durationOption } from '../option-checks.ts';
 import type { Windowed } from '../record.ts';
 import { sessionWindowed, timeWindowed } from '../serialization/windowed-serdes.ts';
-import { compactedFor } from '../stores/changelog-configs.ts';
 import { session } from '../stores/session-store.ts';
 import type { StoreDefinition, Timing } from '../stores/store-definition.ts';
 import { window } from '../stores/window-store.ts';
@@ -113,7 +112,7 @@ function windowedTable<K, A, Store extends WindowedStore<K, A>>(
   const lifetime = lifetimeOf(windows);
   const retention = Math.max(given, retentionOf(lifetime));
   const table = new WindowedTable<K, A, Store>(
-    () => tableStore({ ...define(retention), topicConfigs: compactedFor(given), timing }, options),
+    () => tableStore({ ...define(retention), timing }, options),
     windows,
     emitsFinal,
   );

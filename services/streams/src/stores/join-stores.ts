@@ -45,7 +45,7 @@ export function joinWindowStore<K, V>(
       fetch: (key, times) => read(codec, segments.ofKey(codec.keyBytes(key), times)),
     };
   };
-  return { name, topicConfigs: deletedAfter(retention), open };
+  return { name, ...deletedAfter(retention), open };
 }
 
 /** Sequence numbers wrap at 31 bits. Java also restarts at 1 after each restart, which must not reset this sequence. */

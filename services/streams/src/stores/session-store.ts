@@ -29,10 +29,15 @@ export function session<const Name extends string, K, V>(
   const owner = `the store ${name}`;
   checkStoreSerdes(name, serdes);
   const retention = durationOption(owner, 'retention', checked(owner, options, [], ['retention']).retention);
-  const topicConfigs = compactedFor(retention);
   const open = (host: StoreHost) =>
     new LoggedSessionStore(host, new StoreCodec(serdes, host.changelogTopic), retention, suffixBytes);
-  return { name, topicConfigs, timing: { grace: retention }, queryable: { kind: 'session', serdes }, open };
+  return {
+    name,
+    ...compactedFor(retention),
+    timing: { grace: retention },
+    queryable: { kind: 'session', serdes },
+    open,
+  };
 }
 
 /** The bytes after the key: end and start. */

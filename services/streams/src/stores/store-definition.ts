@@ -92,6 +92,8 @@ export interface StoreDefinition<Name extends string = string, Store = unknown> 
   readonly name: Name;
   /** Settings of the changelog topic. */
   readonly topicConfigs: Readonly<Record<string, string | number>>;
+  /** @internal For how much stream time the changelog keeps a change, unless `retention.ms` is set. */
+  readonly changelogRetention?: number | undefined;
   /** If false, the store has no changelog topic, and its rows are lost when its task migrates. Default: true. */
   readonly isLogged?: boolean | undefined;
   /** Merges the updates of a key until the next commit. Default: true for tables, false for stores of processors. */

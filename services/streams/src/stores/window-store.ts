@@ -38,9 +38,8 @@ export function window<const Name extends string, K, V>(
     retention: durationOption(owner, 'retention', given.retention),
   };
   const timing = { grace: Math.max(0, options.retention - options.size) };
-  const topicConfigs = compactedFor(options.retention);
   const open = (host: StoreHost) => new LoggedWindowStore(host, new StoreCodec(serdes, host.changelogTopic), options);
-  return { name, topicConfigs, timing, queryable: { kind: 'window', serdes }, open };
+  return { name, ...compactedFor(options.retention), timing, queryable: { kind: 'window', serdes }, open };
 }
 
 class LoggedWindowStore<K, V> extends SegmentedStore<K, V> implements WindowStore<K, V>, ScannableStore {

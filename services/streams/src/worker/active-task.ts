@@ -35,6 +35,8 @@ export class ActiveTask {
   readonly isAwaited: boolean;
   /** The changelogs by topic. Their positions advance as changes are acknowledged. */
   readonly changelogs: ReadonlyMap<string, ReadChangelog>;
+  /** The changelogs whose changes expire, with the highest timestamp that the task has sent to each, or -1. */
+  readonly expiringChangelogs = new Map<string, { readonly retentionMs: number; latestTimestamp: number }>();
   readonly sensors: Readonly<Record<'process' | 'lateness' | 'endToEnd', Sensor>>;
   /** The records that the task has written and that have not been passed to the producer yet. */
   outbox: TaskRecord[] = [];
@@ -56,6 +58,8 @@ export class ActiveTask {
     this.partition = partition;
     this.state = parts.state;
     this.changelogs = new Map(changelogs.map((changelog) => [changelog.topic, changelog]));
+    for (const { topic, retentionMs } of group.changelogs)
+      if (retentionMs !== undefined) this.expiringChangelogs.set(topic, { retentionMs, latestTimestamp: -1 });
     this.sensors = { process: sensor(), lateness: sensor(), endToEnd: sensor() };
     this.#context = context;
     this.#progressAtMs = runtime.clock.monotonicMs();

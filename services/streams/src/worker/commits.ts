@@ -53,7 +53,7 @@ export class Commits {
     this.#context = context;
     this.#client = client;
     this.#consumer = consumer;
-    this.#purge = new Purge(client.admin(), new Set(repartitionTopics), () => this.#nowMs());
+    this.#purge = new Purge(context, client.admin(), new Set(repartitionTopics));
     this.#output = new Output(context, client);
     this.#committedAtMs = this.#nowMs();
     this.sensor = new Sensor(() => this.#nowMs());
@@ -185,7 +185,7 @@ export class Commits {
     for (const [index, active] of ready.entries()) active.committed(offsets[index] ?? []);
     const endMs = this.#nowMs();
     for (const active of ready) this.#reports.set(active, { startMs, endMs, ...this.#reports.get(active) });
-    this.#purge.committed(offsets.flat());
+    this.#purge.committed(ready, offsets.flat());
     return true;
   }
 

@@ -198,6 +198,8 @@ export class Output {
       throw new RecordTooLargeError(message, { topic });
     }
     const changelog = record.kind === 'change' ? task.changelogs.get(topic) : undefined;
+    const expiring = changelog && task.expiringChangelogs.get(topic);
+    if (expiring !== undefined) expiring.latestTimestamp = Math.max(expiring.latestTimestamp, timestamp);
     const partition = changelog === undefined ? record.partitionOf?.(partitions) : task.partition;
     const sent = { topic, partition, key, value, timestamp, headers: headers.length === 0 ? undefined : headers };
     this.#producer.send(sent, (error, metadata) => {
