@@ -5,4 +5,4 @@ export type { Mark, PartitionProgress } from './consumer/partition-progress.ts';
 export { EventLoopShare } from './rules/event-loop-share.ts';
 export { Lifetime } from './rules/lifetime.ts';
 export { copyOfBytes, copyOfContent, mayShareBytes, withOwnBytes } from './rules/own-bytes.ts';
-export { observableMethod, ReturnedGeneratorError, returnedWork } from './rules/returned-work.ts';
+export { isObservable, ReturnedGeneratorError, returnedWork } from './rules/returned-work.ts';

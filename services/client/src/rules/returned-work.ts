@@ -32,6 +32,11 @@ export function returnedWork(
   return name === undefined ? undefined : completion(Reflect.get(result, name).call(result), signal, onValue);
 }
 
+/** Whether an object offers an Observable, as those of RxJS do. */
+export function isObservable(result: object): boolean {
+  return observableMethod() in result || '@@observable' in result;
+}
+
 /** The name under which libraries such as RxJS ask an object for its Observable. A polyfill may define the symbol. */
 export function observableMethod(): symbol | string {
   return (Symbol as { observable?: symbol }).observable ?? '@@observable';

@@ -1,4 +1,6 @@
+import { types } from 'node:util';
 import type { ClientLogger, ConsumerRecord } from '@naru/client';
+import { isObservable } from '@naru/client/internal';
 import type { Awaitable } from '../api/connector.ts';
 import type { ConversionLoss, Converter } from '../api/converter.ts';
 import { DataError } from '../api/errors.ts';
@@ -228,10 +230,8 @@ export class Pipeline {
 function apply(step: TransformStage, record: ConnectRecord): ReturnType<Transform> {
   try {
     const isSelected: unknown = step.predicate === undefined ? !step.negate : step.predicate(record);
-    if (isPromise(isSelected)) {
-      isSelected.catch(() => {});
-      throw new DataError('a predicate must return a boolean, and cannot be asynchronous');
-    }
+    if (isPromise(isSelected)) isSelected.catch(() => {});
+    if (isDeferred(isSelected)) throw new DataError('a predicate must return a boolean, and cannot be asynchronous');
     if (Boolean(isSelected) === step.negate) return record;
     const result = step.transform(record);
     if (result === null || (Array.isArray(result) ? result.every(isRecord) : isRecord(result))) return result;
@@ -240,6 +240,12 @@ function apply(step: TransformStage, record: ConnectRecord): ReturnType<Transfor
   } catch (error) {
     throw new StageFailure(step, error);
   }
+}
+
+/** Such a result would count as true for every record. */
+function isDeferred(result: unknown): boolean {
+  if (typeof result !== 'object' || result === null) return false;
+  return isPromise(result) || isObservable(result) || types.isGeneratorObject(result);
 }
 
 function isRecord(result: unknown): boolean {

@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { observableMethod, ReturnedGeneratorError, returnedWork } from '@naru/client/internal';
+import { isObservable, ReturnedGeneratorError, returnedWork } from '@naru/client/internal';
 import { isPromise } from '../awaitable.ts';
 import { ownBytes } from '../record.ts';
 
@@ -44,10 +44,6 @@ export function deserializedOf<T>(result: T): T {
   throw new LazyResultError(
     'the deserializer returned an Observable instead of a value: return lastValueFrom(observable)',
   );
-}
-
-function isObservable(result: object): boolean {
-  return observableMethod() in result || '@@observable' in result;
 }
 
 /** Like `resultOf`, for the functions whose result is iterated. */
