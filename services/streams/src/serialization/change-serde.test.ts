@@ -29,7 +29,7 @@ test('rejects other bytes with a reason, whatever they are', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
       try {
-        serde.deserialize(Buffer.from(bytes), context);
+        changeSerde(serdes.bytes()).deserialize(Buffer.from(bytes), context);
       } catch (error) {
         expect((error as Error).message).toMatch(/^a change of a table /);
       }

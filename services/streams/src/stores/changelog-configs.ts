@@ -25,8 +25,8 @@ export function compactedAfter(historyMs: number): TopicConfigs {
 }
 
 /**
- * The settings of a changelog topic, and the stream time after which its task deletes changes. The brokers would measure
- * the retention by their clocks, and so delete the open windows of an application that is stopped or lags.
+ * The settings of a changelog topic, and the stream time after which its task deletes changes. The brokers would
+ * measure the retention by their clocks, and so delete the open windows of an application that is stopped or lags.
  */
 export function changelogSettings({ topicConfigs, changelogRetention }: Expiring): {
   readonly configs: TopicConfigs;
