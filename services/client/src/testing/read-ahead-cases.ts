@@ -45,7 +45,11 @@ export const readersAhead: Record<string, Reader> = {
   'Readable.from with a generator': (source) => pipeline(Readable.from(passing(source)), sink()),
   'Readable.from with a generator that waits first': (source) => pipeline(Readable.from(passingLater(source)), sink()),
   'Duplex.from': (source) => pipeline(Duplex.from(source), sink()),
-  compose: (source) => pipeline(Readable.from(source).compose<Readable>(passing), sink()),
+  // In Node 22, `compose` passes on no error of its source.
+  compose: (source) =>
+    new Promise((resolve, reject) => {
+      pipeline(Readable.from(source).on('error', reject).compose<Readable>(passing), sink()).then(resolve, reject);
+    }),
   'ReadableStream.from': (source) => ReadableStream.from(source).pipeTo(new WritableStream()),
   'ReadableStream.from with a generator': (source) => ReadableStream.from(passing(source)).pipeTo(new WritableStream()),
   RxJS: (source) => lastValueFrom(from(source)),

@@ -17,7 +17,10 @@ export type Awaitable<T> = T | Promise<T>;
 /** An Observable, such as one of RxJS. The worker subscribes to it, and waits for its end. */
 export interface ObservableWork {
   /** Starts the work. */
-  subscribe(observer: { error(error: unknown): void; complete(): void }): { unsubscribe(): void };
+  subscribe(observer: { error(error: unknown): void; complete(): void }): {
+    /** Cancels the work. */
+    unsubscribe(): void;
+  };
 }
 
 /** The time of the worker. A connector that uses no other clock can be tested in simulated time. */
