@@ -192,9 +192,9 @@ describe('a returned Observable', () => {
     let failures = 2;
     const { sim } = await simulateSink(3, () => ({
       put: (records) =>
-        failures-- > 0
+        (failures-- > 0
           ? throwError(() => new RetriableError('down'))
-          : defer(() => of(written.push(...valuesOf(records)))),
+          : defer(() => of(written.push(...valuesOf(records))))) as never,
     }));
     await sim.runFor(5_000);
     expect(written).toEqual(numbers(3));
@@ -203,9 +203,9 @@ describe('a returned Observable', () => {
   it('of open or flush counts with the offsets that it emits', async () => {
     const written: unknown[] = [];
     const { sim, offsets } = await simulateSink(10, () => ({
-      open: () => of([{ topic: 't', partition: 0, offset: 4n }]),
+      open: () => of([{ topic: 't', partition: 0, offset: 4n }]) as never,
       put: (records) => void written.push(...valuesOf(records)),
-      flush: () => of({ topic: 't', partition: 0, offset: 6n }),
+      flush: () => of({ topic: 't', partition: 0, offset: 6n }) as never,
     }));
     await sim.runFor(70_000);
     expect([written, await offsets()]).toEqual([numbers(10).slice(4), [6]]);

@@ -14,15 +14,6 @@ import type { Warnings } from './warnings.ts';
 /** A result or a promise of it. */
 export type Awaitable<T> = T | Promise<T>;
 
-/** An Observable, such as one of RxJS. The worker subscribes to it, and waits for its end. */
-export interface ObservableWork {
-  /** Starts the work. */
-  subscribe(observer: { error(error: unknown): void; complete(): void }): {
-    /** Cancels the work. */
-    unsubscribe(): void;
-  };
-}
-
 /** The time of the worker. A connector that uses no other clock can be tested in simulated time. */
 export interface TaskClock {
   /** Milliseconds since 1970. The value may jump, so use it only for timestamps. */
@@ -108,24 +99,22 @@ export interface SinkTask {
    * be committed when the promise resolves. After a `RetriableError`, it is called again with the same records,
    * which have their original content again. A sink that buffers must then still have those of earlier calls.
    */
-  put(records: readonly SinkRecord[]): Awaitable<void> | ObservableWork;
+  put(records: readonly SinkRecord[]): Awaitable<void>;
   /**
    * For tasks that buffer. Called before each commit. It either makes all records durable and returns nothing, or
    * returns the next offset to read for each partition that may be committed. An offset beyond the delivered records
    * is lowered to their end. After a `RetriableError`, it is called again and must still have its records. With
    * `flush.keeps.records=false`, the records since the last commit are delivered again instead.
    */
-  flush?(): Awaitable<void> | Awaitable<readonly TopicOffset[] | undefined> | ObservableWork;
+  flush?(): Awaitable<void> | Awaitable<readonly TopicOffset[] | undefined>;
   /** Called about once per second while no records arrive, for example to close a file on time. */
-  idle?(): Awaitable<void> | ObservableWork;
+  idle?(): Awaitable<void>;
   /** Called for newly assigned partitions. If the target system stores offsets, return the next offsets to read. */
-  open?(
-    partitions: readonly AssignedPartition[],
-  ): Awaitable<void> | Awaitable<readonly TargetOffset[] | undefined> | ObservableWork;
+  open?(partitions: readonly AssignedPartition[]): Awaitable<void> | Awaitable<readonly TargetOffset[] | undefined>;
   /** Called after the last commit of revoked or lost partitions. Discard what is still buffered for them. */
-  close?(partitions: readonly TopicPartition[]): Awaitable<void> | ObservableWork;
+  close?(partitions: readonly TopicPartition[]): Awaitable<void>;
   /** Releases all resources. Also called after a failure. */
-  stop?(): Awaitable<void> | ObservableWork;
+  stop?(): Awaitable<void>;
 }
 
 /** Ends the current transaction of a source whose `transaction.boundary` is `connector`. Otherwise it has no effect. */

@@ -38,7 +38,6 @@ export const connect: Component = {
     sink: {
       members: [
         'SinkDefinition.start',
-        'ObservableWork.subscribe',
         ...['put', 'flush', 'idle', 'open', 'close', 'stop'].map((name) => `SinkTask.${name}`),
       ],
       exempt: {},
