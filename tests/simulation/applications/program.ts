@@ -8,7 +8,8 @@ import { cellName, type Rule } from './rules.ts';
 import type { Stage } from './stage.ts';
 
 /** The code under test, which may come from another checkout. */
-export type Sdk = typeof client & Omit<typeof streams, 'serdes'> & { readonly connect: Connect };
+export type Sdk = typeof client &
+  Omit<typeof streams, 'serdes'> & { readonly connect: Connect; readonly isEarlier: boolean };
 
 export const ignore = (): void => {};
 

@@ -43,9 +43,11 @@ export const kinds = Object.keys(programs) as readonly Kind[];
 export const kindOf = (seed: number): Kind => kinds[seed % kinds.length] as Kind;
 
 /** Loads the SDK of a checkout. The broker and the model are always those of this checkout. */
-export async function loadSdk(root = join(import.meta.dirname, '../../..')): Promise<Sdk> {
+export async function loadSdk(earlier?: string): Promise<Sdk> {
+  const root = earlier ?? join(import.meta.dirname, '../../..');
   const load = (name: string) => import(pathToFileURL(join(root, 'services', name, 'src/index.ts')).href);
-  return { ...(await load('streams')), ...(await load('client')), connect: await loadConnect(root) };
+  const libraries = { ...(await load('streams')), ...(await load('client')), connect: await loadConnect(root) };
+  return { ...libraries, isEarlier: earlier !== undefined };
 }
 
 /** Runs the program of a seed on a new cluster. */

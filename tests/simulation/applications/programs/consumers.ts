@@ -119,7 +119,8 @@ function groupSettings(program: Program): Options {
   const partitionAssignmentStrategy = program.pick(['range', 'cooperative-sticky', 'own']);
   const classic = { groupProtocol: 'classic', partitionAssignmentStrategy, ...session } as const;
   const protocol = program.pick([classic, { groupProtocol: 'consumer' }]);
-  const reset = program.some({ autoOffsetReset: 'earliest' }, 0.1);
+  // In an earlier release, a group without the setting would read nothing, and so meet none of its other faults.
+  const reset = program.some({ autoOffsetReset: 'earliest' }, program.sdk.isEarlier ? 1 : 0.1);
   return { groupId, ...reset, defaultApiTimeoutMs: 4_000, maxPollIntervalMs: 8_000, ...protocol };
 }
 
