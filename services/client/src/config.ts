@@ -518,7 +518,8 @@ export function parseAdminConfig(client: CommonConfigInput, input: CommonConfigI
 /** Determines where reading starts in a partition without a valid offset. */
 export type ResetPolicy =
   | { readonly kind: 'latest'; readonly isDefault?: true }
-  | { readonly kind: 'earliest' }
+  /** With `lostOffset`, at the end instead unless that offset is before the start of the log. */
+  | { readonly kind: 'earliest'; readonly lostOffset?: number }
   | { readonly kind: 'none' }
   /** At the first record that is at most `durationMs` old (KIP-1106). */
   | { readonly kind: 'by-duration'; readonly durationMs: number };

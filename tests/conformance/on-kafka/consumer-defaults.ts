@@ -61,6 +61,12 @@ export const consumerDefaultScenarios: Record<string, Scenario> = {
     await stage.client.admin().deleteRecords([{ ...partition, beforeOffset: 15n }]);
     late.resume();
     await reading(stage, late)(numbers(15, 15));
+    const beyond = member(stage, name, { groupId: '' });
+    beyond.seek(partition, 1_000);
+    const handles = reading(stage, beyond);
+    await eventually(stage, async () => assert.equal(await beyond.position(partition), 30n));
+    await write(stage, name, numbers(5, 30));
+    await handles(numbers(5, 30));
   },
 
   'loops that are restarted after errors handle every record': async (stage, name) => {

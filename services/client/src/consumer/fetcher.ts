@@ -411,7 +411,10 @@ export class Fetcher<K, V> {
       });
       return true;
     }
-    const policy = this.#config.startsAtEnd && !wasDeleted ? firstEnd : this.#resetPolicy;
+    // Apache Kafka does not report the start of the log with this error.
+    const policy: ResetPolicy = this.#config.startsAtEnd
+      ? { kind: 'earliest', lostOffset: fetchOffset }
+      : this.#resetPolicy;
     this.#cluster.logger.warn({ topic, partition, offset: fetchOffset, reset: policy.kind }, 'offset out of range');
     this.#parts.onOutOfRange?.(state, result.logStartOffset);
     state.resetTo(policy);

@@ -81,9 +81,11 @@ export class PositionLookup<K, V> {
       const queries = asked.map(({ topic, partition }) => ({ topic, partition, timestamp }));
       return (await lookupOffsets(this.#cluster, queries, options)).map((found) => found.offset);
     };
-    if (policy.kind !== 'by-duration') {
-      return ask(states, policy.kind === 'earliest' ? earliestTimestamp : latestTimestamp);
+    if (policy.kind === 'earliest') {
+      const starts = await ask(states, earliestTimestamp);
+      return starts.some((start) => start <= (policy.lostOffset ?? -1)) ? ask(states, latestTimestamp) : starts;
     }
+    if (policy.kind !== 'by-duration') return ask(states, latestTimestamp);
     const since = await ask(states, Math.max(0, this.#cluster.runtime.clock.wallMs() - policy.durationMs));
     if (since.every((offset) => offset >= 0)) return since;
     // No record is that recent, so reading starts with the next record that is written.
