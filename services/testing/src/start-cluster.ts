@@ -142,10 +142,7 @@ class Cluster implements TestCluster {
 
   async #startBroker(member: Member): Promise<void> {
     const { id, node, port } = member;
-    const brokers = this.#members.length;
     const config = parseBrokerConfig({
-      'default.replication.factor': Math.min(3, brokers),
-      'min.insync.replicas': Math.min(2, brokers),
       'log.segment.delete.delay.ms': 0,
       // The first member of a group starts reading immediately.
       'group.initial.rebalance.delay.ms': 0,

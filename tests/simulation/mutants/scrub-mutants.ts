@@ -32,7 +32,7 @@ export const scrubMutants: readonly Mutant[] = [
   {
     name: 'repair-a-replica-that-is-needed',
     file: 'services/broker/src/replication/core/replica-lifecycle.ts',
-    line: 'return otherCopiesCount >= effectiveMinIsr(minInSync, replicas.length - 1);',
+    line: 'return otherCopiesCount >= effectiveMinIsr(minIsrFor(minInSync, replicas.length), replicas.length - 1);',
     wrong: 'return true;',
     guard: 'row 72',
     test: 'tests/simulation/storage/scrubbing.test.ts',

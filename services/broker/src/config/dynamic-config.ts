@@ -135,6 +135,7 @@ export class DynamicConfig {
   #connectionsPerAddress: ReadonlyMap<string, number>;
   #listenerLimits: ListenerLimits;
   #followerRate: number | undefined;
+  #isUpgrading = false;
   readonly #warned = new Set<string>();
   #own: ConfigOverrides = noConfig;
   #ofAll: ConfigOverrides = noConfig;
@@ -151,6 +152,22 @@ export class DynamicConfig {
   /** The configuration of topics without overrides. */
   get topicDefaults(): LogConfig {
     return this.#topicDefaults;
+  }
+
+  /**
+   * The value of an unset `min.insync.replicas` during a rolling upgrade. Brokers of earlier releases use 1, and agree
+   * to a restart that leaves one replica in sync.
+   */
+  get minIsrOfUpgrade(): number | undefined {
+    return this.#isUpgrading ? 1 : undefined;
+  }
+
+  /** Returns whether that has changed `topicDefaults`. */
+  setUpgrading(isUpgrading: boolean): boolean {
+    if (isUpgrading === this.#isUpgrading) return false;
+    this.#isUpgrading = isUpgrading;
+    this.#deriveTopicDefaults();
+    return true;
   }
 
   /** `max.connections.per.ip.overrides`. */
@@ -193,7 +210,7 @@ export class DynamicConfig {
       }
     }
     this.#values = values;
-    this.#topicDefaults = topicDefaultsOf({ ...this.#config, ...values });
+    this.#deriveTopicDefaults();
     this.#connectionsPerAddress = connectionsPerAddress(this.get('max.connections.per.ip.overrides'));
     this.#listenerLimits = new Map([
       ...this.#config.listenerLimits,
@@ -204,6 +221,11 @@ export class DynamicConfig {
     this.#warnWithoutEffect();
     this.#warnUnknownCordons();
     this.#logger.info({ own: withoutSecrets(this.#own), ofAll: withoutSecrets(this.#ofAll) }, 'dynamic settings');
+  }
+
+  #deriveTopicDefaults(): void {
+    const minIsr = this.get('min.insync.replicas') ?? this.minIsrOfUpgrade;
+    this.#topicDefaults = topicDefaultsOf({ ...this.#config, ...this.#values, 'min.insync.replicas': minIsr });
   }
 
   #warnUnknownCordons(): void {

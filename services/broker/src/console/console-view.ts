@@ -6,7 +6,8 @@ import type { Broker } from '../broker.ts';
 import { type BrokerConfig, brokerConfigDefinition } from '../config/broker-config.ts';
 import { logConfigDefinition } from '../log/log-config.ts';
 import { addressOf, type Endpoint } from '../metadata/endpoint.ts';
-import { defaultBrokerConfig, type MetadataImage } from '../metadata/metadata-image.ts';
+import { defaultBrokerConfig, type MetadataImage, settledFactorOf } from '../metadata/metadata-image.ts';
+import { minIsrFor } from '../metadata/partition-state.ts';
 import { decodeInternalRecord } from '../observability/internal-records.ts';
 import type { Timeline } from '../observability/timeline/timeline.ts';
 import { consoleModeOf } from './console-mode.ts';
@@ -56,7 +57,8 @@ export function viewOf(config: BrokerConfig, broker: Broker, timeline: Timeline,
       const name = 'min.insync.replicas';
       const { brokerConfigs } = broker.publisher.image;
       const dynamic = brokerConfigs.get(id)?.get(name) ?? brokerConfigs.get(defaultBrokerConfig)?.get(name);
-      return Number(topic.config.get(name) ?? dynamic ?? config[name]);
+      const stated = topic.config.get(name) ?? dynamic;
+      return minIsrFor(stated === undefined ? config[name] : Number(stated), settledFactorOf(topic));
     },
     backup: () => backupOf(broker.publisher.image, broker.internalRuntime.clock.wallMs()),
     decodeInternalRecord,

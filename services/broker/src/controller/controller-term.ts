@@ -6,7 +6,7 @@ import { isCoordinatorError } from '../metadata/coordinator-errors.ts';
 import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
-import type { Member } from '../metadata/partition-state.ts';
+import { defaultReplicasMax, type Member } from '../metadata/partition-state.ts';
 import type { Rebalance } from '../metadata/rebalance.ts';
 import type { Election } from './controller-election.ts';
 import { absentBrokers, planAbsences, planUnregistration } from './core/absent-brokers.ts';
@@ -25,7 +25,7 @@ import {
   type Scope,
   scopeOf,
 } from './core/planner.ts';
-import { planCompletions } from './core/reassignment.ts';
+import { mayGrow, planCompletions } from './core/reassignment.ts';
 import { planRebalanceChange, type RebalanceChange } from './core/rebalance-changes.ts';
 import { planRebalanceStep } from './core/rebalance-step.ts';
 import { type Refusal, refuse } from './core/refusal.ts';
@@ -95,8 +95,8 @@ export class ControllerTerm {
   #removalsDue = true;
   #absencesDue = true;
   #rebalanceDue = true;
-  /** Set if `__consumer_offsets` may have fewer replicas than configured while a broker could host another replica. */
-  #growthDue = true;
+  /** Topics that may lack a replica that a broker could host. */
+  readonly #growthDue = new Set<string>();
   /** Topics with reassignments that may be complete. */
   readonly #movesDue = new Set<string>();
   #isWorking = false;
@@ -117,6 +117,7 @@ export class ControllerTerm {
   start(): void {
     const { zxid } = this.#options.publisher.image;
     assert(zxid >= this.election.czxid, 'the metadata is older than the election of this controller');
+    this.#checkGrowthOf(this.#image.topics.values());
     this.#wake();
   }
 
@@ -142,8 +143,8 @@ export class ControllerTerm {
     if (delta.topicsMarkedForDeletion.length > 0) this.#removalsDue = true;
     if (delta.brokersGone.length + delta.brokersAppeared.length > 0) this.#absencesDue = true;
     this.#rebalanceDue = true;
-    const isAboutInternal = delta.partitionsChanged.some(({ topic }) => isInternalTopic(topic.name));
-    if (isAboutInternal || delta.brokersGone.length + delta.brokersAppeared.length > 0) this.#growthDue = true;
+    const haveBrokersChanged = delta.brokersGone.length + delta.brokersAppeared.length > 0;
+    this.#checkGrowthOf(haveBrokersChanged ? image.topics.values() : delta.partitionsChanged.map(({ topic }) => topic));
     this.#wake();
   }
 
@@ -370,7 +371,7 @@ export class ControllerTerm {
         const command = this.#commands.shift();
         if (command !== undefined) await command.run();
         else if (this.#absencesDue) await this.#noteAbsences();
-        else if (this.#growthDue) await this.#growInternalTopics();
+        else if (this.#growthDue.size > 0) await this.#growNextTopic();
         else if (this.#rebalanceDue) await this.#advanceRebalance();
         else break;
       }
@@ -458,7 +459,7 @@ export class ControllerTerm {
     if (!step.ok) return logger.warn({ reason: step.message }, 'could not continue the rebalance');
     for (const write of step.elections ?? []) onElection?.(write);
     if (step.ended === undefined) return;
-    this.#growthDue = true;
+    this.#checkGrowthOf(this.#image.topics.values());
     const { description, state, settled } = step.ended;
     logger.info({ description, state, ...settled }, 'the rebalance has ended');
   }
@@ -468,16 +469,24 @@ export class ControllerTerm {
     await this.#change(() => ({ ok: true, multis: planAbsences(this.#image, this.#nowMs, this.#guard) }));
   }
 
-  async #growInternalTopics(): Promise<void> {
-    this.#growthDue = false;
-    for (const [name, factor] of this.#options.settings.internalFactors ?? []) {
-      const grown = await this.#change(() => {
-        const topic = this.#image.topics.get(name);
-        return { ok: true, multis: topic === undefined ? [] : planGrowth(this.#view(), topic, factor, this.#guard) };
-      });
-      if (!grown.ok || grown.multis.length === 0) continue;
-      this.#options.logger.info({ topic: name, wanted: factor }, 'adding the missing replicas of a topic');
-    }
+  #checkGrowthOf(topics: Iterable<TopicImage>): void {
+    for (const topic of topics) if (mayGrow(topic)) this.#growthDue.add(topic.name);
+  }
+
+  /** Handles one topic, so that elections do not wait for thousands. */
+  async #growNextTopic(): Promise<void> {
+    const name = this.#growthDue.values().next().value as string;
+    this.#growthDue.delete(name);
+    const { internalFactors, defaultReplicationFactor = defaultReplicasMax } = this.#options.settings;
+    const wanted = isInternalTopic(name)
+      ? (internalFactors?.get(name) ?? 1)
+      : Math.min(defaultReplicationFactor, defaultReplicasMax);
+    const grown = await this.#change(() => {
+      const topic = this.#image.topics.get(name);
+      return { ok: true, multis: topic === undefined ? [] : planGrowth(this.#view(), topic, wanted, this.#guard) };
+    });
+    if (!grown.ok || grown.multis.length === 0) return;
+    this.#options.logger.info({ topic: name, wanted }, 'adding the missing replicas of a topic');
   }
 
   async #removeMarked(): Promise<void> {

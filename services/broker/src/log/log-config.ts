@@ -133,9 +133,8 @@ const logSettings = {
   },
   'min.insync.replicas': {
     type: 'int',
-    default: 1,
     min: 1,
-    doc: 'The minimum number of in-sync replicas that is required to accept a write with acks=all.',
+    doc: 'The minimum number of in-sync replicas that is required to accept a write with acks=all. If unset, it is 2 for a partition with three or more replicas, and otherwise 1.',
   },
   'unclean.leader.election.enable': {
     type: 'boolean',

@@ -21,6 +21,8 @@ export const supportedFeatures = {
   handover: 1,
   /** 1: applies the dynamic cluster defaults of `min.insync.replicas` and `unclean.leader.election.enable`. */
   replication_defaults: 1,
+  /** 1: derives an unset `min.insync.replicas` from the number of replicas. */
+  derived_min_isr: 1,
   /** 1: matches ACLs whose host is a range of addresses (KIP-1276). */
   acl_ranges: 1,
   /** 1: carries out and throttles the moves in `/admin/rebalance`. */

@@ -94,7 +94,7 @@ export interface DeletedTopicImage extends DeletedTopic {
   readonly zxid: Zxid;
 }
 
-export interface TopicImage extends Pick<TopicAssignment, 'grownBy' | 'placedByOperator'> {
+export interface TopicImage extends Pick<TopicAssignment, 'grownBy' | 'placedByOperator' | 'hasDefaultFactor'> {
   readonly name: string;
   readonly id: string;
   /** The version of the topic's znode. Every change to the assignment checks it. */
@@ -191,4 +191,13 @@ export function isAlive(image: MetadataImage, member: Member): boolean {
 export function memberOf(image: MetadataImage, brokerId: number): Member | undefined {
   const broker = image.brokers.get(brokerId);
   return broker === undefined ? undefined : { brokerId, brokerEpoch: broker.epoch };
+}
+
+/** The fewest replicas of any partition, without those that a reassignment is adding. */
+export function settledFactorOf({
+  partitions,
+}: {
+  readonly partitions: readonly Pick<PartitionImage, 'replicas' | 'adding'>[];
+}): number {
+  return partitions.reduce((least, { replicas, adding }) => Math.min(least, replicas.length - adding.length), Infinity);
 }

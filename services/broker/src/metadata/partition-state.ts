@@ -85,12 +85,23 @@ export function includesMember(members: readonly Member[], member: Member): bool
   return members.some((m) => sameMember(m, member));
 }
 
+/** The number of replicas that a topic without a stated replication factor has, once there are enough brokers. */
+export const defaultReplicasMax = 3;
+
+/**
+ * The value of `min.insync.replicas`, which is undefined if nobody has set it. A partition then needs a second copy if
+ * it can still restart one broker.
+ */
+export function minIsrFor(minInsyncReplicas: number | undefined, replicationFactor: number): number {
+  return minInsyncReplicas ?? (replicationFactor >= defaultReplicasMax ? 2 : 1);
+}
+
 /**
  * The ISR size that the high watermark needs in order to advance. A topic with fewer replicas than
  * `min.insync.replicas` needs all of its replicas.
  */
-export function effectiveMinIsr(minInsyncReplicas: number, replicationFactor: number): number {
-  return Math.max(1, Math.min(minInsyncReplicas, replicationFactor));
+export function effectiveMinIsr(minInsyncReplicas: number | undefined, replicationFactor: number): number {
+  return Math.max(1, Math.min(minIsrFor(minInsyncReplicas, replicationFactor), replicationFactor));
 }
 
 /**

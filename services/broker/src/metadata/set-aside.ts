@@ -21,7 +21,12 @@ export interface ReplicaSet {
   readonly minIsr: number;
 }
 
-export function replicaSetOf(topicId: string, partition: number, image: PartitionImage, minInSync = 1): ReplicaSet {
+export function replicaSetOf(
+  topicId: string,
+  partition: number,
+  image: PartitionImage,
+  minInSync?: number,
+): ReplicaSet {
   const { replicas, adding, removing } = image;
   const { leader = noLeader, isr = [], aside } = image.state ?? {};
   const minIsr = effectiveMinIsr(minInSync, replicas.length - adding.length);

@@ -54,8 +54,8 @@ export function assignmentOf(topic: TopicImage): StoredAssignment {
     if (image.removing.length > 0) removing.set(partition, image.removing);
   }
   const replicas = topic.partitions.map((partition) => partition.replicas);
-  const { id: topicId, version, czxid, grownBy, placedByOperator } = topic;
-  return { topicId, version, czxid, replicas, adding, removing, grownBy, placedByOperator };
+  const { id: topicId, version, czxid, grownBy, placedByOperator, hasDefaultFactor } = topic;
+  return { topicId, version, czxid, replicas, adding, removing, grownBy, placedByOperator, hasDefaultFactor };
 }
 
 /**
@@ -109,6 +109,7 @@ export function topicOf(name: string, draft: TopicDraft, previous: TopicImage | 
     markedForDeletion: deletionMark?.topicId === assignment.topicId,
     grownBy: assignment.grownBy,
     placedByOperator: assignment.placedByOperator,
+    hasDefaultFactor: assignment.hasDefaultFactor,
     partitions: assignedPartitions(draft, assignment, previous?.id === assignment.topicId ? previous : undefined),
   };
 }

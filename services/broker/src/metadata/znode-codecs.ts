@@ -277,6 +277,8 @@ export interface TopicAssignment {
   readonly grownBy?: string | undefined;
   /** An operator chose the replicas, so the controller does not add replicas automatically. */
   readonly placedByOperator?: boolean | undefined;
+  /** Nobody stated a replication factor and there were too few brokers, so the controller adds replicas later. */
+  readonly hasDefaultFactor?: boolean | undefined;
 }
 
 const topicVersion = 3;
@@ -295,6 +297,7 @@ export function encodeTopic(topic: TopicAssignment): Uint8Array {
     removing_replicas: Object.fromEntries(topic.removing),
     grown_by: topic.grownBy,
     placed_by_operator: topic.placedByOperator || undefined,
+    default_factor: topic.hasDefaultFactor || undefined,
   });
 }
 
@@ -321,6 +324,7 @@ export function decodeTopic(path: string, data: Uint8Array): TopicAssignment {
     removing: replicasByPartition(fields, 'removing_replicas', count),
     grownBy: fields.optionalText('grown_by'),
     placedByOperator: fields.flag('placed_by_operator') || undefined,
+    hasDefaultFactor: fields.flag('default_factor') || undefined,
   };
 }
 

@@ -1,7 +1,7 @@
 import type { RestartScope } from '@naru/http';
 import { hostsOf } from '../metadata/hosts.ts';
 import { isAlive, type MetadataImage, type TopicImage } from '../metadata/metadata-image.ts';
-import { noLeader } from '../metadata/partition-state.ts';
+import { minIsrFor, noLeader } from '../metadata/partition-state.ts';
 import { type ReplicaSet, replicaSetOf } from '../metadata/set-aside.ts';
 import { standingOf } from '../metadata/standing.ts';
 import { linesOf, type PartitionNote, waitsFor } from './partition-notes.ts';
@@ -10,8 +10,8 @@ import { linesOf, type PartitionNote, waitsFor } from './partition-notes.ts';
 export interface RestartView {
   readonly image: MetadataImage;
   readonly brokerId: number;
-  /** `min.insync.replicas` of a topic. */
-  readonly minIsrOf: (topic: TopicImage) => number;
+  /** `min.insync.replicas` of a topic, if it is set. */
+  readonly minIsrOf: (topic: TopicImage) => number | undefined;
 }
 
 export interface RestartVerdict {
@@ -51,7 +51,8 @@ export function checkRestart(view: RestartView, scope: RestartScope = 'node'): R
 
 function checkOutage(view: RestartView, outage: Outage): RestartVerdict {
   const findings = [...partitionsOn(view, outage)].flatMap(([name, topic, partition]) => {
-    return check(view, outage, name, view.minIsrOf(topic), partition);
+    const minIsr = minIsrFor(view.minIsrOf(topic), partition.replicas.length - partition.adding.length);
+    return check(view, outage, name, minIsr, partition);
   });
   const reasons = linesOf(findings.filter(({ kind }) => kind === 'blocks'));
   const warnings = linesOf(findings.filter(({ kind }) => kind === 'stops'));

@@ -121,7 +121,11 @@ describe('describe configs', () => {
       brokerId: 1,
       topicSettings: logConfigDefinition.settings,
       topicDefaults: () => config.topicDefaults,
-      dynamic: { overrides: { own: new Map([['log.roll.ms', '9']]), ofAll: new Map([['log.retention.bytes', '8']]) } },
+      defaultFactor: () => 1,
+      dynamic: {
+        minIsrOfUpgrade: undefined,
+        overrides: { own: new Map([['log.roll.ms', '9']]), ofAll: new Map([['log.retention.bytes', '8']]) },
+      },
       dynamicSettings: dynamicConfigDefinition.settings,
       brokerSettings: brokerConfigDefinition.settings,
       listenerSettings: new Map(),

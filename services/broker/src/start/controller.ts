@@ -30,7 +30,13 @@ export function prepareController(
     membership,
     topicConfig: logConfigDefinition,
     dynamicConfig: dynamicConfigDefinition,
-    settings: { ...controllerSettings(config), topicDefaults: () => context.dynamic.topicDefaults },
+    settings: {
+      ...controllerSettings(config),
+      topicDefaults: () => context.dynamic.topicDefaults,
+      get minInsyncReplicas() {
+        return config['min.insync.replicas'] ?? context.dynamic.minIsrOfUpgrade;
+      },
+    },
     timers,
     clock,
     random,

@@ -4,6 +4,7 @@ import { Deadlines, longWorkOf, TurnEnd } from '@naru/runtime';
 import { logConfigReader } from '../config/log-config-reader.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import { PartitionStateWriter } from '../metadata/partition-state-writer.ts';
+import { UpgradeWait } from '../metadata/upgrade-wait.ts';
 import { LeaderConfirmation } from '../replication/leader-confirmation.ts';
 import { MetadataSync } from '../replication/metadata-sync.ts';
 import { PeerChannels } from '../replication/peer-channels.ts';
@@ -176,12 +177,14 @@ function reportDamaged({ logger }: BrokerContext, { membership }: Cluster, { dam
 }
 
 /** Updates the roles and settings of the replicas when the metadata or this broker's registration changes. */
-function followCluster({ dynamic, failure }: BrokerContext, cluster: Cluster, replicas: ReplicaManager): void {
+function followCluster({ dynamic, failure, runtime }: BrokerContext, cluster: Cluster, replicas: ReplicaManager): void {
+  const upgrade = new UpgradeWait('derived_min_isr');
   cluster.publisher.subscribe((image, delta) => {
     if (delta.brokerConfigsChanged.length > 0) {
       dynamic.apply(image.brokerConfigs);
       replicas.reconfigure();
     }
+    if (dynamic.setUpgrading(upgrade.isInProgress(image.brokers, runtime.clock.monotonicMs()))) replicas.reconfigure();
     replicas.apply(image, delta);
   });
   cluster.membership.subscribe({

@@ -13,6 +13,8 @@ import { TurnScheduler, workersOf } from '@naru/runtime';
 import { brokerConfigDefinition } from '../config/broker-config.ts';
 import { dynamicConfigDefinition } from '../config/dynamic-config.ts';
 import { listenerSettingOf } from '../config/listener-settings.ts';
+import { absentBrokers } from '../controller/core/absent-brokers.ts';
+import { defaultFactorOf } from '../controller/core/topic-replicas.ts';
 import { clientServices, unaryServices } from '../listeners/grpc/grpc-services.ts';
 import { KafkaListener } from '../listeners/kafka/kafka-listener.ts';
 import { ClientLimits } from '../listeners/limits/client-limits.ts';
@@ -147,6 +149,8 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
       brokerId,
       topicSettings: logConfigDefinition.settings,
       topicDefaults: () => dynamic.topicDefaults,
+      defaultFactor: () =>
+        defaultFactorOf({ image: publisher.image, away: absentBrokers(publisher.image, clock.wallMs()) }),
       dynamic,
       dynamicSettings: dynamicConfigDefinition.settings,
       brokerSettings: brokerConfigDefinition.settings,

@@ -9,7 +9,7 @@ const disabled: Rule<boolean> = (before, after) => before && !after;
 const never = (): boolean => false;
 
 /** Which changes can remove records. The type requires a rule for every topic setting that has an effect. */
-export const lossRules: { readonly [Name in keyof LogConfig]-?: Rule<LogConfig[Name]> } = {
+export const lossRules: { readonly [Name in keyof LogConfig]-?: Rule<NonNullable<LogConfig[Name]>> } = {
   'retention.ms': lowered,
   'retention.bytes': lowered,
   'delete.retention.ms': lowered,

@@ -34,7 +34,7 @@ const flags = {
   'replication-factor': {
     kind: 'value',
     value: 'count',
-    doc: 'Replicas per partition; --alter moves replicas according to a plan (--create default: default.replication.factor of the brokers)',
+    doc: 'Replicas per partition; --alter moves replicas according to a plan (--create default: default.replication.factor, or one for each broker, at most 3)',
   },
   'replica-assignment': {
     kind: 'value',

@@ -175,7 +175,9 @@ function replication(topics: readonly TopicView[], brokers: number): readonly Fi
       what: `${countText(single.length, 'topic')} a single replica: ${listed(single)}`,
       why: 'their partitions cannot be used while that broker is down, and are lost with its disk.',
       remedy:
-        'run naru topics --alter --topic NAME --replication-factor 3; default.replication.factor=3 applies to new topics.',
+        brokers > 1
+          ? `run naru topics --alter --topic NAME --replication-factor ${Math.min(3, brokers)}.`
+          : 'add two brokers. Topics without a stated replication factor then gain replicas by themselves.',
     });
   }
   if (tight.length > 0) {

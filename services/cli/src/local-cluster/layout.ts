@@ -158,8 +158,6 @@ export function nodeProperties(dataDirectory: string, node: NodeLayout, layout: 
     'inter.broker.listener.name': 'INTERNAL',
     'metrics.port': String(port(9404, node.id, layout)),
     'coordinator.connect': coordinatorAddresses(layout).join(','),
-    'default.replication.factor': String(Math.min(3, layout.brokers)),
-    'min.insync.replicas': String(Math.min(2, layout.brokers)),
     // The delay lets many consumers join a new group in one rebalance. A local cluster has few consumers.
     'group.initial.rebalance.delay.ms': '0',
     'group.streams.initial.rebalance.delay.ms': '0',

@@ -6,7 +6,7 @@ export interface NewTopic {
   readonly name: string;
   /** Number of partitions; default: the broker's `num.partitions`. */
   readonly partitions?: number | undefined;
-  /** Default: the broker's `default.replication.factor`. */
+  /** Default: the broker's `default.replication.factor`, or else one replica for each broker, at most 3. */
   readonly replicationFactor?: number | undefined;
   /**
    * Broker ids for each partition, instead of `partitions` and `replicationFactor`. A partition's first broker is its

@@ -31,7 +31,7 @@ export const registrySettings = {
     type: 'int',
     default: 3,
     min: 1,
-    doc: 'The replication factor with which the topic is created. It is lowered to the number of brokers.',
+    doc: 'The replication factor with which the topic is created. With fewer than three brokers, the topic gains the missing replicas as brokers join.',
   },
   'kafkastore.timeout.ms': { type: 'int', default: 15_000, min: 1, doc: 'How long a request waits for the brokers.' },
   'kafkastore.init.timeout.ms': {

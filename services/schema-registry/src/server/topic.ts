@@ -29,17 +29,29 @@ export async function prepareTopic(
       if (settings.get('cleanup.policy') !== 'compact')
         throw unusable('would lose schemas: set cleanup.policy=compact');
       const replicas = partitions[0]!.replicas.length;
-      if (replicas < wanted) logger.warn({ topic: name, replicas, wanted }, 'the schemas have too few replicas');
+      if (replicas < Math.min(wanted, brokers.length))
+        logger.warn({ topic: name, replicas, wanted }, 'the schemas have too few replicas');
       return { clusterId, deleteRetentionMs: Number(settings.get('delete.retention.ms')) };
     } catch (error) {
       if (!(error instanceof UnknownTopicOrPartitionError)) throw error;
     }
-    const replicationFactor = Math.min(wanted, brokers.length);
+    const replicationFactor = await factorFor(admin, name, wanted, brokers.length);
     const configs = {
       'cleanup.policy': 'compact',
-      'min.insync.replicas': replicationFactor >= 3 ? '2' : '1',
+      ...(replicationFactor !== undefined && { 'min.insync.replicas': replicationFactor >= 3 ? '2' : '1' }),
       'unclean.leader.election.enable': 'false',
     };
     await admin.createTopics([{ name, partitions: 1, replicationFactor, configs }], { ifNotExists: true }).orThrow();
   }
+}
+
+/**
+ * While brokers are missing, the factor is left to the cluster, so that the topic gains replicas as they join. The
+ * default of Apache Kafka can be lower than the number of brokers, and is then not used.
+ */
+async function factorFor(admin: Admin, name: string, wanted: number, brokers: number): Promise<number | undefined> {
+  if (brokers >= Math.min(wanted, 3) || wanted < 3) return Math.min(wanted, brokers);
+  const trial = admin.createTopics([{ name, partitions: 1 }], { validateOnly: true });
+  const [byDefault] = await trial.orThrow().catch(() => []);
+  return (byDefault?.replicationFactor ?? 0) >= brokers ? undefined : brokers;
 }

@@ -15,16 +15,14 @@ export const topicDefaultSettings = {
   'num.partitions': { type: 'int', default: 1, min: 1, doc: 'Default number of partitions of a new topic.' },
   'default.replication.factor': {
     type: 'int',
-    default: 1,
     min: 1,
     max: 32_767,
-    doc: 'Default replication factor of a new topic.',
+    doc: 'Replication factor of a new topic that states none. If unset, such a topic has one replica for each broker, at most 3, and gains the missing ones as brokers join.',
   },
   'min.insync.replicas': {
     type: 'int',
-    default: 1,
     min: 1,
-    doc: 'Topic default: minimum number of in-sync replicas that acks=all requires.',
+    doc: 'Topic default: minimum number of in-sync replicas that acks=all requires. If unset, it is 2 for a partition with three or more replicas, and otherwise 1.',
   },
   'flush.before.ack': {
     type: 'boolean',

@@ -12,10 +12,10 @@ export interface ControllerSettings {
   /** The current configuration of a topic without overrides. */
   readonly topicDefaults?: () => LogConfig;
   readonly numPartitions: number;
-  readonly defaultReplicationFactor: number;
+  readonly defaultReplicationFactor: number | undefined;
   /** The replication factor to which each internal topic grows as brokers join. */
   readonly internalFactors?: ReadonlyMap<string, number> | undefined;
-  readonly minInsyncReplicas: number;
+  readonly minInsyncReplicas: number | undefined;
   readonly uncleanLeaderElection: boolean;
   readonly deleteTopicEnable: boolean;
   readonly autoLeaderRebalance: boolean;

@@ -45,7 +45,8 @@ export interface ClusterView {
 }
 
 export interface PartitionSettings {
-  readonly minInsyncReplicas: number;
+  /** Undefined if nobody has set it. */
+  readonly minInsyncReplicas: number | undefined;
   readonly uncleanLeaderElection: boolean;
 }
 

@@ -27,7 +27,7 @@ import { isInternalTopic } from './topic-name.ts';
  */
 
 /** The maximum number of partitions that one multi changes. */
-const partitionsPerMultiMax = 500;
+export const partitionsPerMultiMax = 500;
 
 export interface PartitionMove {
   readonly partition: number;
@@ -58,8 +58,8 @@ export interface MoveOptions {
    */
   readonly isRepeat?: boolean;
   /**
-   * True if the controller itself moves the partitions. Once an operator reassigns partitions of an internal topic, the
-   * controller stops placing the replicas of that topic.
+   * True if the controller itself moves the partitions. Once an operator reassigns partitions of a topic that may grow,
+   * the controller stops placing the replicas of that topic.
    */
   readonly byController?: boolean;
 }
@@ -75,6 +75,11 @@ type Outcome = { readonly ok: true; readonly change: Change | undefined } | Refu
 
 export function isMoving({ adding, removing }: PartitionImage): boolean {
   return adding.length + removing.length > 0;
+}
+
+/** Whether the controller adds the replicas that the topic lacks because it was created with too few brokers. */
+export function mayGrow({ name, hasDefaultFactor, placedByOperator }: TopicImage): boolean {
+  return (hasDefaultFactor === true || isInternalTopic(name)) && !placedByOperator;
 }
 
 /** The replicas before the current reassignment. */
@@ -100,7 +105,7 @@ export function planMoves(
     if (outcome.ok && outcome.change !== undefined) changes.push(outcome.change);
     return { partition, refusal: outcome.ok ? undefined : { error: outcome.error, message: outcome.message } };
   });
-  const isPlaced = topic.placedByOperator || (isInternalTopic(topic.name) && !options.byController);
+  const isPlaced = topic.placedByOperator || (mayGrow(topic) && !options.byController);
   return { ok: true, results, multis: multiOf({ ...topic, placedByOperator: isPlaced }, changes, options.guard) };
 }
 

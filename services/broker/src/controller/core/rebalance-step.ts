@@ -96,7 +96,7 @@ function reassign(
   for (const [topic, own] of groupBy(moves, (move) => move.topic)) {
     if (multis.length === topicsPerStepMax) break;
     const targets = own.slice(0, partitionsPerWriteMax).map((move) => ({ ...move, target: move[side] }));
-    // An internal topic continues to gain missing replicas, unless the operator has chosen its replication factor.
+    // A growing topic continues to gain missing replicas, unless the operator has chosen its replication factor.
     const byController = own.every(({ from, to }) => from.length === to.length);
     multis.push(...planMoves(view, topic, targets, { guard, allowReplicationFactorChange: true, byController }).multis);
   }

@@ -1,5 +1,6 @@
 import type { WriteOperation } from '@naru/coordinator-client';
 import type { ConfigOverrides, MetadataImage, TopicImage } from '../../metadata/metadata-image.ts';
+import { defaultReplicasMax } from '../../metadata/partition-state.ts';
 import { encodePartitionState } from '../../metadata/partition-state-codec.ts';
 import { assignmentOf } from '../../metadata/topic-draft.ts';
 import {
@@ -17,7 +18,7 @@ import { type Refusal, refuse } from './refusal.ts';
 import { tieringProblem } from './tiering-change.ts';
 import { configProblem } from './topic-config-change.ts';
 import { caseCollision, collidingTopic, internalTopicRefusal, topicNameProblem } from './topic-name.ts';
-import { addedReplicas, partitionsPerTopicMax, replicasOf } from './topic-replicas.ts';
+import { addedReplicas, defaultFactorOf, partitionsPerTopicMax, replicasOf, statedFactorOf } from './topic-replicas.ts';
 import type { PartitionsSpec, TopicRules, TopicSpec } from './topic-spec.ts';
 
 /**
@@ -74,7 +75,8 @@ export function planCreateTopic(view: ClusterView, spec: TopicSpec, rules: Topic
   if (!assigned.ok) return assigned;
   const { replicas } = assigned;
   if (spec.validateOnly) return { ok: true, topicId: spec.topicId, replicas, multis: [] };
-  const topic = newTopicImage(spec, replicas);
+  const hasDefaultFactor = statedFactorOf(spec, rules) === undefined && defaultFactorOf(view) < defaultReplicasMax;
+  const topic = { ...newTopicImage(spec, replicas), hasDefaultFactor };
   const unplaced = image.unplaced.get(spec.name);
   const first: WriteOperation[] = [
     { kind: 'create', path: paths.topic(spec.name), data: encodeTopic(assignmentOf(topic)) },
@@ -236,7 +238,8 @@ export function planAddPartitions(
   const added = addedReplicas(view, topic, count, assignments, rules.random);
   if (!added.ok) return added;
   const partitions = [...topic.partitions, ...added.replicas.map(newPartition)];
-  const grown: TopicImage = { ...topic, partitions, grownBy: requestId };
+  const hasDefaultFactor = topic.hasDefaultFactor && assignments.length === 0;
+  const grown: TopicImage = { ...topic, partitions, grownBy: requestId, hasDefaultFactor };
   const set: WriteOperation = {
     kind: 'set-data',
     path: paths.topic(topic.name),

@@ -4,12 +4,12 @@ import { noLeader } from '../../metadata/partition-state.ts';
 import { crowding, type PlacedBroker, placedBrokers } from './crowding.ts';
 import type { ClusterView } from './leader-election.ts';
 import type { ControllerGuard } from './planner.ts';
-import { type PartitionMove, planMoves } from './reassignment.ts';
+import { mayGrow, type PartitionMove, partitionsPerMultiMax, planMoves } from './reassignment.ts';
 
 /**
- * Adds missing replicas to an internal topic. The topic is created when the first client needs it, possibly before all
- * brokers have joined. As brokers join, a reassignment adds the remaining replicas. This stops permanently once an
- * operator has assigned replicas.
+ * Adds missing replicas to an internal topic, or to a topic without a stated replication factor, that was created
+ * before all brokers had joined. As brokers join, a reassignment adds the remaining replicas. This stops permanently
+ * once an operator has assigned replicas. Call it again after each write.
  *
  * A broker first receives a replica of one partition, and receives the others only after it has joined that partition's
  * ISR. Leaders of earlier releases count replicas that are being added for `min.insync.replicas`, so a broker that
@@ -22,10 +22,12 @@ export function planGrowth(
   guard: ControllerGuard,
 ): readonly (readonly WriteOperation[])[] {
   const { moves: rebalanced, drained = [] } = view.image.rebalance ?? {};
-  if (topic.markedForDeletion || topic.placedByOperator || rebalanced?.has(topic.id)) return [];
+  if (topic.markedForDeletion || !mayGrow(topic) || rebalanced?.has(topic.id)) return [];
   const brokers = placedBrokers(view.image).filter(
     ({ id }) => !view.image.brokers.get(id)?.stopping && !drained.includes(id),
   );
+  const possible = Math.min(replicationFactor, brokers.length);
+  if (topic.partitions.every(({ replicas, adding }) => replicas.length >= possible && adding.length === 0)) return [];
   const load = new Load(topic);
   const joined = new Set(topic.partitions.flatMap(({ state }) => state?.isr.map((member) => member.brokerId) ?? []));
   const tried = new Set(topic.partitions.flatMap(({ adding }) => adding));
@@ -44,7 +46,8 @@ export function planGrowth(
     return isAsItIs ? [] : [{ partition, target: load.order(image.replicas[0] as number, [...kept, ...added]) }];
   });
   if (moves.length === 0) return [];
-  return planMoves(view, topic, moves, { guard, allowReplicationFactorChange: true, byController: true }).multis;
+  const options = { guard, allowReplicationFactorChange: true, byController: true };
+  return planMoves(view, topic, moves.slice(0, partitionsPerMultiMax), options).multis;
 }
 
 /** Counts a topic's replicas and preferred leaders on each broker. */

@@ -1,5 +1,6 @@
 import { assert, type Random } from '@naru/runtime';
 import type { TopicImage } from '../../metadata/metadata-image.ts';
+import { defaultReplicasMax } from '../../metadata/partition-state.ts';
 import { assignReplicas } from './assignment.ts';
 import { type PlacedBroker, placedBrokers } from './crowding.ts';
 import type { ClusterView } from './leader-election.ts';
@@ -11,6 +12,20 @@ import type { TopicRules, TopicSpec } from './topic-spec.ts';
 export const partitionsPerTopicMax = 20_000;
 
 export type Replicas = { readonly ok: true; readonly replicas: readonly (readonly number[])[] };
+
+/** The replication factor that the request or the brokers' settings state. */
+export function statedFactorOf(spec: TopicSpec, rules: TopicRules): number | undefined {
+  return (
+    spec.assignments[0]?.length ??
+    (spec.replicationFactor === -1 ? rules.defaultReplicationFactor : spec.replicationFactor)
+  );
+}
+
+/** Absent brokers count, so that a topic that is created during an outage does not accept single copies. */
+export function defaultFactorOf({ image, away }: Pick<ClusterView, 'image' | 'away'>): number {
+  const known = [...image.brokers.keys(), ...away].filter((id) => !image.rebalance?.drained.includes(id));
+  return Math.max(1, Math.min(known.length, defaultReplicasMax));
+}
 
 /** The replicas of a new topic: as requested, or assigned here. */
 export function replicasOf(view: ClusterView, spec: TopicSpec, rules: TopicRules): Replicas | Refusal {
@@ -24,7 +39,7 @@ export function replicasOf(view: ClusterView, spec: TopicSpec, rules: TopicRules
     return checkAssignment(view, spec.assignments, 0);
   }
   const partitions = spec.numPartitions === -1 ? rules.numPartitions : spec.numPartitions;
-  const replicationFactor = spec.replicationFactor === -1 ? rules.defaultReplicationFactor : spec.replicationFactor;
+  const replicationFactor = statedFactorOf(spec, rules) ?? defaultFactorOf(view);
   if (partitions <= 0) {
     return refuse('INVALID_PARTITIONS', `Number of partitions must be larger than 0, not ${partitions}.`);
   }

@@ -12,7 +12,7 @@ export interface TopicRules {
   readonly topicConfig: ConfigDefinition<Settings>;
   readonly topicDefaults?: LogConfig | undefined;
   readonly numPartitions: number;
-  readonly defaultReplicationFactor: number;
+  readonly defaultReplicationFactor: number | undefined;
 }
 
 /** A request to create a topic. */

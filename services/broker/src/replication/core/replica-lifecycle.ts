@@ -1,7 +1,13 @@
 import type { LogStatus } from '../../metadata/log-status.ts';
 import type { PartitionImage } from '../../metadata/metadata-image.ts';
 import type { Member } from '../../metadata/partition-state.ts';
-import { effectiveMinIsr, includesMember, noLeader, type PartitionState } from '../../metadata/partition-state.ts';
+import {
+  effectiveMinIsr,
+  includesMember,
+  minIsrFor,
+  noLeader,
+  type PartitionState,
+} from '../../metadata/partition-state.ts';
 import type { Registrations } from './leader-state.ts';
 import type { FollowedLeader } from './partition-state-machine.ts';
 
@@ -74,9 +80,9 @@ function mayRepair(
  * Whether the partition keeps a leader and `min.insync.replicas` without this broker's replica. A partition that needs
  * all of its replicas could then never be repaired, so in that case all other replicas being in sync is sufficient.
  */
-export function canSpare({ state, replicas }: PartitionImage, otherCopiesCount: number, minInSync: number): boolean {
+export function canSpare({ state, replicas }: PartitionImage, otherCopiesCount: number, minInSync?: number): boolean {
   if (state === undefined || state.leader === noLeader) return false;
-  return otherCopiesCount >= effectiveMinIsr(minInSync, replicas.length - 1);
+  return otherCopiesCount >= effectiveMinIsr(minIsrFor(minInSync, replicas.length), replicas.length - 1);
 }
 
 /**

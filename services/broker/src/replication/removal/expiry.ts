@@ -7,6 +7,7 @@ import { supports } from '../../metadata/features.ts';
 import { hostsOf } from '../../metadata/hosts.ts';
 import { visibleStart } from '../../metadata/log-start.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
+import { minIsrFor } from '../../metadata/partition-state.ts';
 import { agreedTerms, type CleanupTerms, skewMsMax } from '../core/cleanup-terms.ts';
 import { unlessUnreachable } from '../tiering/saved-logs.ts';
 import { expiredRemoteEnd } from '../tiering/tiering-rules.ts';
@@ -98,7 +99,8 @@ export class Expiry {
 
   #isUnderMinIsr(log: PartitionLog): boolean {
     const { replicas = [], state } = this.#context.partitionOf(log) ?? {};
-    return (state?.isr.length ?? 0) < Math.min(replicas.length, log.config['min.insync.replicas']);
+    const minIsr = minIsrFor(log.config['min.insync.replicas'], replicas.length);
+    return (state?.isr.length ?? 0) < Math.min(replicas.length, minIsr);
   }
 
   /** The defaults of a broker apply to the partitions that only it stores. `nowMs` is undefined without a witness. */

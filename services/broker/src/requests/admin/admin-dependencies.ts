@@ -180,8 +180,13 @@ export interface DescribeConfigsDependencies {
   readonly topicSettings: Settings;
   /** This broker's defaults for topics. */
   readonly topicDefaults: () => Readonly<Record<string, unknown>>;
+  /** The replication factor that a new topic gets if nobody has set one. */
+  readonly defaultFactor: () => number;
   /** The per-broker and cluster-wide dynamic overrides. */
-  readonly dynamic: { readonly overrides: { readonly own: ConfigOverrides; readonly ofAll: ConfigOverrides } };
+  readonly dynamic: {
+    readonly overrides: { readonly own: ConfigOverrides; readonly ofAll: ConfigOverrides };
+    readonly minIsrOfUpgrade: number | undefined;
+  };
   readonly dynamicSettings: Settings;
   readonly brokerSettings: Settings;
   readonly brokerValues: Readonly<Record<string, unknown>> & { readonly givenSettings?: ConfigOverrides };

@@ -11,8 +11,8 @@ import { resourceKey, resourceKindOf } from './resource-configs.ts';
 export class ConfigEntries {
   readonly #deps: DescribeConfigsDependencies;
   readonly #isKafka: boolean;
-  /** All topics share these entries, so that a request for thousands of topics is cheap. */
-  #topicDefaults: readonly broker.ConfigEntry[] | undefined;
+  /** Topics with equally many replicas share these entries, so that a request for thousands of topics is cheap. */
+  readonly #topicDefaults = new Map<number, readonly broker.ConfigEntry[]>();
   readonly #resourceDefaults = new Map<string, readonly broker.ConfigEntry[]>();
 
   /** `isKafka` is set for a request in Kafka's protocol. */
@@ -21,10 +21,13 @@ export class ConfigEntries {
     this.#isKafka = isKafka;
   }
 
-  ofTopic(config: ConfigOverrides): broker.ConfigEntry[] {
+  ofTopic(config: ConfigOverrides, replicas: number): broker.ConfigEntry[] {
     const { topicSettings } = this.#deps;
-    this.#topicDefaults ??= Object.entries(topicSettings).map(([name, setting]) => this.#topicDefault(name, setting));
-    const known = this.#topicDefaults.filter(({ name }) => !topicSettings[name]?.isOutdated || config.has(name));
+    const defaults =
+      this.#topicDefaults.get(replicas) ??
+      Object.entries(topicSettings).map(([name, setting]) => this.#topicDefault(name, setting, replicas));
+    this.#topicDefaults.set(replicas, defaults);
+    const known = defaults.filter(({ name }) => !topicSettings[name]?.isOutdated || config.has(name));
     // Another version of Naru wrote these overrides. They are shown so that they can be removed.
     const unknown = [...config.keys()].filter((name) => !Object.hasOwn(topicSettings, name));
     const entries = [...known, ...unknown.map((name) => ({ ...this.#entry(name, undefined, []), synonyms: [] }))];
@@ -67,9 +70,9 @@ export class ConfigEntries {
       .filter((entry) => !definition.settings[entry.name]?.isOutdated || entry.source !== sources.default);
   }
 
-  #topicDefault(name: string, setting: Setting): broker.ConfigEntry {
+  #topicDefault(name: string, setting: Setting, replicas: number): broker.ConfigEntry {
     const brokerName = brokerDefaultOf(this.#deps, name);
-    const synonyms = brokerName === undefined ? [] : brokerSynonyms(this.#deps, brokerName);
+    const synonyms = brokerName === undefined ? [] : brokerSynonyms(this.#deps, brokerName, replicas);
     const [first] = synonyms;
     if (first !== undefined && first.name === brokerName) return this.#entry(name, setting, synonyms);
     // The broker has no such default, or has it in another unit.

@@ -1,6 +1,7 @@
 import { formatValue, type Setting } from '@naru/config';
 import type { broker } from '@naru/rpc';
 import { kafkaSettings } from '../../config/generated/kafka-settings.ts';
+import { minIsrFor } from '../../metadata/partition-state.ts';
 import type { DescribeConfigsDependencies } from './admin-dependencies.ts';
 
 /** Kafka's ConfigSource. */
@@ -30,14 +31,14 @@ const renamedDefaults: Readonly<Record<string, string>> = {
   'segment.ms': 'log.roll.ms',
 };
 
-/** The values that a broker setting has on each level, in order of precedence. */
-export function levelsOf(deps: DescribeConfigsDependencies, name: string): broker.ConfigSynonym[] {
+/** The values that a broker setting has on each level, in order of precedence. `replicas` are those of a topic. */
+export function levelsOf(deps: DescribeConfigsDependencies, name: string, replicas?: number): broker.ConfigSynonym[] {
   const { own, ofAll } = deps.dynamic.overrides;
   const levels = [
     [own.get(name), sources.dynamicBroker],
     [ofAll.get(name), sources.dynamicDefaultBroker],
     [staticText(deps, name), sources.staticBroker],
-    [defaultText(deps.brokerSettings[name], name), sources.default],
+    [derivedDefault(deps, name, replicas)?.toString() ?? defaultText(deps.brokerSettings[name], name), sources.default],
   ] as const;
   return levels.flatMap(([value, source]) => (value === undefined ? [] : { name, value, source }));
 }
@@ -52,15 +53,27 @@ function staticText(deps: DescribeConfigsDependencies, name: string): string | u
   return given !== undefined || text !== formatValue(setting, setting.default) ? text : undefined;
 }
 
+/** Clients expect numbers, so these defaults are described as they apply to the topic, or else to a new one. */
+function derivedDefault(deps: DescribeConfigsDependencies, name: string, replicas?: number): number | undefined {
+  if (name === 'default.replication.factor') return deps.defaultFactor();
+  if (name !== 'min.insync.replicas') return undefined;
+  const factor = replicas ?? deps.brokerValues['default.replication.factor'] ?? deps.defaultFactor();
+  return minIsrFor(deps.dynamic.minIsrOfUpgrade, Number(factor));
+}
+
 function defaultText(setting: Setting | undefined, name: string): string | undefined {
   if (setting === undefined) return kafkaSettings[name]?.defaultText;
   return setting.default === undefined ? undefined : formatValue(setting, setting.default);
 }
 
 /** The levels of a broker setting, followed by those of the settings that it takes precedence over. */
-export function brokerSynonyms(deps: DescribeConfigsDependencies, name: string): broker.ConfigSynonym[] {
+export function brokerSynonyms(
+  deps: DescribeConfigsDependencies,
+  name: string,
+  replicas?: number,
+): broker.ConfigSynonym[] {
   const names = units.find((each) => each.includes(name)) ?? [name];
-  return names.slice(names.indexOf(name)).flatMap((one) => levelsOf(deps, one));
+  return names.slice(names.indexOf(name)).flatMap((one) => levelsOf(deps, one, replicas));
 }
 
 /** The broker setting from which a topic inherits this setting, if there is one. */

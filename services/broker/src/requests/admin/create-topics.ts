@@ -94,7 +94,7 @@ export const createTopicsApi = defineApi(brokerMethods.createTopics, {
     if (result.errorCode !== errorCodes.NONE) return topic;
     if (!access.allows('describe-configs', 'topic', result.name)) return { ...topic, ...hiddenConfig };
     const configs = entries
-      .ofTopic(new Map(overrides.get(result.name)))
+      .ofTopic(new Map(overrides.get(result.name)), result.replicationFactor)
       .map((entry) => describedEntry(entry, deps.describe.topicSettings[entry.name]));
     return { ...topic, configs };
   };

@@ -4,6 +4,7 @@ import type { LogLevel } from '@naru/observability';
 import { type broker, brokerMethods } from '@naru/rpc';
 import { kafkaSettings } from '../../config/generated/kafka-settings.ts';
 import { topicNameProblem } from '../../controller/core/topic-name.ts';
+import { settledFactorOf } from '../../metadata/metadata-image.ts';
 import { type Resources, theCluster } from '../authorization/access.ts';
 import { eachItem, mapAwaitable } from '../authorization/acl-rule.ts';
 import { needOnNamed } from '../authorization/required-acls.ts';
@@ -82,7 +83,7 @@ export function configDescriber(
     const { type, name } = resource;
     if (type === 'topic') {
       const topic = deps.publisher.image.topics.get(name);
-      if (topic !== undefined) return success(resource, entries.ofTopic(topic.config));
+      if (topic !== undefined) return success(resource, entries.ofTopic(topic.config, settledFactorOf(topic)));
       const problem = isKafka ? topicNameProblem(name) : undefined;
       if (problem !== undefined) return failure(resource, 'INVALID_TOPIC_EXCEPTION', problem);
       return failure(resource, 'UNKNOWN_TOPIC_OR_PARTITION', `Topic '${name}' does not exist.`);

@@ -49,7 +49,9 @@ export async function readSnapshot(
   const resized = topics.filter(({ name }) => goal.kind === 'replication-factor' && goal.topics.includes(name));
   const resources = resized.map(({ name }) => ({ type: 'topic' as const, name }));
   const minima = orThrow(await sources.configs.describe(resources, limit)).map(({ resource, entries }) => {
-    return [resource.name, Number(entries.find(({ name }) => name === 'min.insync.replicas')?.value ?? 1)] as const;
+    // The default follows the replication factor.
+    const stated = entries.find(({ name, isDefault }) => name === 'min.insync.replicas' && !isDefault);
+    return [resource.name, Number(stated?.value ?? 1)] as const;
   });
   return {
     brokers: brokers.map(({ id, hostId, rack }) => ({ id, hostId, rack, disks: disksOf(directories.get(id) ?? []) })),
