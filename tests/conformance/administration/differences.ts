@@ -337,6 +337,12 @@ const settings: readonly Difference[] = [
     ],
   },
   {
+    subject: 'The default of `errors.deadletterqueue.copy.record.enable`',
+    naru: '`true`',
+    kafka: '`false`',
+    mismatches: [/\[errors\.deadletterqueue\.copy\.record\.enable\]\.(value|synonyms):.*true.* instead of .*false/],
+  },
+  {
     subject: '`listeners`, `listener.security.protocol.map` and `sasl.enabled.mechanisms`',
     naru: 'Read-only',
     kafka: 'Dynamic',

@@ -20,7 +20,9 @@ export function deadLetterRefusal(
   access: Access,
 ): Refusal | undefined {
   if (resource?.type !== 'group') return undefined;
-  const addsContents = (set[copyKey] ?? 'false').trim().toLowerCase() !== 'false' && !remove.includes(nameKey);
+  // Letters contain the records by default, so the removal of the setting enables the copies too.
+  const enablesCopies = copyKey in set ? set[copyKey]?.trim().toLowerCase() !== 'false' : remove.includes(copyKey);
+  const addsContents = enablesCopies && !remove.includes(nameKey);
   const topic = (set[nameKey] ?? (addsContents ? current?.get(nameKey) : undefined))?.trim();
   if (!topic) return undefined;
   return nameKey in set ? access.refusal([writeLetters], { topic }) : access.namelessRefusal([writeLetters], { topic });

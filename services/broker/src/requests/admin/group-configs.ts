@@ -56,8 +56,8 @@ export const groupConfigDefinition = defineConfig({
   },
   'errors.deadletterqueue.copy.record.enable': {
     type: 'boolean',
-    default: false,
-    doc: 'Whether a dead letter contains the key, value and headers of its record.',
+    default: true,
+    doc: "Whether a dead letter contains the key, value and headers of its record. Kafka's default is false.",
   },
   ...Object.fromEntries(boundedShareSettings.map((name) => [name, shareGroupSettings[`group.${name}`]])),
   'share.auto.offset.reset': {

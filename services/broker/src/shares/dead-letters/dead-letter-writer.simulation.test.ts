@@ -16,7 +16,7 @@ test('letters wait for each setting that is corrected at runtime, and survive th
     return cluster.broker(1).shares.partitions[0]?.deadLetterProblem;
   };
   const setting = (name: string, value = 'true') => ({ [`errors.deadletterqueue.${name}`]: value });
-  await problemAfter('group', 'g', { ...setting('topic.name', 'dlq.compacted'), ...setting('copy.record.enable') });
+  await problemAfter('group', 'g', setting('topic.name', 'dlq.compacted'));
   // Together, the copies exceed the size of one append.
   const values = ['a', 'b', 'c'].map((letter) => letter.repeat(600_000));
   await sim.complete(client.producer().sendMany(values.map((value) => ({ topic: 'jobs', value }))));
