@@ -210,6 +210,10 @@ export class SharePartitionChecker {
     this.stored = next;
     if (before === undefined) return endings;
     if (next?.stateEpoch !== before.stateEpoch) {
+      for (const offset of before.deadOffsets) {
+        const isKept = next === undefined || offset >= next.nextOffset || next.deadOffsets.has(offset);
+        this.#require(isKept || this.#maySkip(offset), 'Q8', offset, 'is not among the dead jobs after a reset');
+      }
       this.#resetMs = ms;
       this.#facts.clear();
       return endings;

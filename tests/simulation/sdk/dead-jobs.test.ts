@@ -79,7 +79,7 @@ test('jobs are listed in pages, and are selected by their place and time', () =>
     await expect(stageOf('kafka', cluster).client.admin().listDeadJobs('q')).rejects.toThrow("protocol: 'naru'");
   }));
 
-test('a deletion ends dead jobs and loses retried ones, and a reset empties the list and loses nothing', () =>
+test('a deletion ends dead jobs and loses retried ones, and a reset to the start requeues the rest', () =>
   withSdk('naru', async (stage) => {
     const admin = stage.client.admin();
     const expectState = async (places: string, progress: object): Promise<void> => {
@@ -94,6 +94,53 @@ test('a deletion ends dead jobs and loses retried ones, and a reset empties the 
     await admin.alterShareGroupOffsets('q', [{ ...first, offset: 0n }]).orThrow();
     await expectState('', { lag: 2n, unprocessed: { lost: 0, discarded: 0, retryable: 0 } });
   }));
+
+test.each(sdkProtocols)(
+  'a reset keeps the dead jobs before its offset, and counts them once, protocol %s',
+  (protocol) =>
+    withSdk('naru', async (stage, cluster) => {
+      const admin = stage.client.admin();
+      const resetTo = async (offset: bigint, dead: number): Promise<void> => {
+        const { client } = stageOf(protocol, cluster);
+        await client
+          .admin()
+          .alterShareGroupOffsets('q', [{ ...first, offset }])
+          .orThrow();
+        await stage.pause(3_000);
+        const offsets = (await admin.listDeadJobs('q')).map((job) => String(job.offset));
+        expect(offsets).toEqual(numbers(dead));
+        expect(await admin.listShareGroupOffsets('q').settled()).toMatchObject([
+          { startOffset: offset, counts: { dead }, unprocessed: { discarded: dead, retryable: dead } },
+        ]);
+        expect(await admin.listGroupLosses('q')).toMatchObject([{ discarded: dead }]);
+      };
+      await createQueue(stage, 'q', numbers(600));
+      await rejectAll(stage, numbers(600));
+      await resetTo(600n, 600);
+      await resetTo(600n, 600);
+      await resetTo(300n, 300);
+      expect(await admin.retryDeadJobs('q').orThrow()).toMatchObject([{ retried: 300 }]);
+      await startWorker(stage, 'q', { concurrency: 500 }).settles(...accepted(numbers(600)));
+      await stage.pause(3_000);
+      expect(await admin.listGroupLosses('q')).toEqual([]);
+    }),
+);
+
+test('Q8: a reset whose dead jobs exceed one batch survives a power failure', async () => {
+  const brokerConfig = { 'offsets.topic.num.partitions': 1 };
+  const cluster = await SimulatedCluster.start({ seed: 1, brokers: 1, coordinators: 1, brokerConfig });
+  const { sim } = cluster;
+  const stage = stageOf('naru', cluster);
+  const admin = stage.client.admin();
+  await sim.complete(createQueue(stage, 'q', numbers(600)).then(() => rejectAll(stage, numbers(600))));
+  const limit = { resource: { type: 'broker', name: '' }, set: { 'message.max.bytes': 1_500 } } as const;
+  await sim.complete(admin.incrementalAlterConfigs([limit]).orThrow());
+  await sim.runFor(1_000);
+  await sim.complete(admin.alterShareGroupOffsets('q', [{ ...first, offset: 600n }]).orThrow());
+  cluster.losePowerOfBroker(1);
+  await cluster.restartBroker(1);
+  expect(await sim.complete(admin.listDeadJobs('q'))).toHaveLength(600);
+});
 
 test('Q8: a retry for a group without members survives a power failure in its middle', async () => {
   const brokerConfig = { 'offsets.topic.num.partitions': 1 };

@@ -192,7 +192,7 @@ export interface ShareGroupOffset extends GroupOffsetOutcome {
   readonly deadLetterProblem?: string;
 }
 
-/** The jobs of a partition that have left the queue without success since the group's offset was last set. */
+/** The jobs of a partition that have left the queue without success. A reset keeps only the retryable ones. */
 export interface UnprocessedJobCounts {
   /** Deleted from the topic before they were finished. */
   readonly lost: number;
@@ -214,7 +214,7 @@ export interface ShareRecordCounts {
   readonly delayed: number;
   /** Rejected or exhausted, and not yet copied to the dead-letter topic. */
   readonly awaitingDeadLetter: number;
-  /** Finished as rejected or exhausted since the group's offset was last set, and not retried. */
+  /** Finished as rejected or exhausted, and not retried. A reset keeps the retryable ones before its offset. */
   readonly dead: number;
 }
 

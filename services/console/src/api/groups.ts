@@ -79,7 +79,7 @@ export interface QueueCounts {
   readonly waiting: number;
   readonly running: number;
   readonly delayed: number;
-  /** Rejected or exhausted since the last reset. */
+  /** Rejected or exhausted, and not retried. */
   readonly dead: number;
   /** The dead records whose letters have not been written yet. They are part of the lag. */
   readonly awaitingDeadLetter: number;

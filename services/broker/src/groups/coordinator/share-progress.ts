@@ -7,6 +7,8 @@ import type { LeaderConfirmation } from '../../replication/leader-confirmation.t
 import { awaitsDeadLetter } from '../records/share-group-records.ts';
 import {
   claimProgress,
+  copyDeadJobs,
+  deadJobsOf,
   initialPartitionsOf,
   loadProgress,
   startProgress,
@@ -72,21 +74,32 @@ export class ShareProgress {
     return { errorCodes: errors.map((error) => errorCodes[error]), storesDeadJobs: true };
   }
 
+  /** The dead jobs before the new offset stay dead, and the others are delivered again. */
   async reset(
     found: FoundShareGroup,
     topic: TopicImage,
     partition: number,
-    nextOffset: number,
+    { nextOffset, logStartOffset }: { readonly nextOffset: number; readonly logStartOffset: number },
   ): Promise<KafkaErrorName> {
     const { shard, group } = found;
     const key = { groupId: group.id, topicId: topic.id, partition };
-    const decision = startProgress(group.state, key, {
+    const stored = storedOf(group.state, key);
+    const kept = deadJobsOf(stored).filter(({ offset }) => offset >= logStartOffset && offset < nextOffset);
+    const start = {
       stateEpoch: newStateEpoch(shard),
-      leaderEpoch: storedOf(group.state, key)?.head?.leaderEpoch ?? 0,
+      leaderEpoch: stored?.head?.leaderEpoch ?? 0,
       initialPartitions: initialPartitionsOf(group.state, topic.id, topic.partitions.length),
       nextOffset,
-    });
+    };
+    const decision = startProgress(group.state, key, start, kept);
     if (!decision.ok) return decision.error;
+    const copies = copyDeadJobs(group.state, key, kept, start.stateEpoch);
+    if (copies.length > 0) {
+      const copied = shard.writeShare(group, copies, false);
+      // The head follows in the same turn, so that no job dies in between, but only if the log has taken every copy.
+      const appended = [...(stored?.pages.values() ?? [])].filter(({ stateEpoch }) => stateEpoch === start.stateEpoch);
+      if (appended.length < copies.length) return copied;
+    }
     const creation = { kind: 'share-group', group: group.id, value: { epoch: 0, metadataHash: 0 } } as const;
     return shard.writeShare(group, group.state.isBlank ? [creation, ...decision.records] : decision.records);
   }

@@ -71,6 +71,12 @@ export function withHead(before: LossValue, head: ShareValue<'share-head'>, wall
   };
 }
 
+/** Continues the counts with the head of a reset, whose dead jobs have been counted. `requeued` others run again. */
+export function withReset(before: LossValue, head: ShareValue<'share-head'>, requeued: number): LossValue {
+  const discarded = Math.max(0, before.discarded - requeued);
+  return { ...before, discarded, headEpoch: head.stateEpoch, headLost: head.lost, headDiscarded: head.discarded };
+}
+
 export function withLost(before: LossValue, count: number, wallMs: number): LossValue {
   return count === 0 ? before : { ...before, lost: before.lost + count, lostMs: wallMs };
 }

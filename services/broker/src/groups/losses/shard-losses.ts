@@ -7,9 +7,10 @@ import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import type { GroupShard } from '../coordinator/group-shard.ts';
 import type { GroupRecord } from '../records/group-record.ts';
 import type { LossRecord, LossValue } from '../records/loss-record.ts';
+import type { ShareValue } from '../records/share-group-records.ts';
 import type { StoredPartition } from '../share/group-state.ts';
-import { describeProgress } from '../share/progress.ts';
-import { estimatedRecords, lostIn, noLoss, type OvertakenSpan, withHead, withLost } from './loss-rules.ts';
+import { deadJobsOf, describeProgress } from '../share/progress.ts';
+import { estimatedRecords, lostIn, noLoss, type OvertakenSpan, withHead, withLost, withReset } from './loss-rules.ts';
 import { keyOf, type Place } from './loss-table.ts';
 
 export interface ShardLossesOptions {
@@ -240,7 +241,15 @@ export class ShardLosses {
       const isLast = (kind === 'group' || members === 1) && members > 0 && value === null;
       const isFirst = members === 0 && value !== null;
       if (isFirst || isLast) Array.from(this.#checkGroup(group, undefined, isFirst ? 'stopped' : undefined));
-    }
+    } else if (kind === 'share-head' && value?.sequence === 0) this.#resetting(record, value);
+  }
+
+  #resetting(place: Place, head: ShareValue<'share-head'>): void {
+    const stored = this.#progressOf(place);
+    if (!stored?.head?.discarded || stored.head.stateEpoch === head.stateEpoch) return;
+    const before = withHead(this.#valueOf(place) ?? noLoss, stored.head, Math.round(this.#options.clock.wallMs()));
+    const requeued = deadJobsOf(stored).filter(({ offset, hasLetter }) => offset >= head.nextOffset && !hasLetter);
+    this.#writeSoon(recordOf(place, withReset(before, head, requeued.length)));
   }
 
   #applied(record: GroupRecord): void {

@@ -1,8 +1,8 @@
-// The rules for the stored progress of share partitions (Q6). Each function returns records for a single batch.
+// The rules for the stored progress of share partitions (Q6). A `ShareDecision` has records for a single batch.
 
 import { isDeepStrictEqual } from 'node:util';
 import type { shareState, shares } from '@naru/rpc';
-import { summarizePages } from '../records/dead-job-page.ts';
+import { type DeadJob, decodeDeadJobs, encodeDeadJobs, jobsPerPage, summarizePages } from '../records/dead-job-page.ts';
 import { unfinishedCount } from '../records/range-bitmap.ts';
 import {
   awaitsDeadLetter,
@@ -28,17 +28,47 @@ export function initialPartitionsOf(state: ShareGroupState, topicId: string, cur
   return current;
 }
 
-/** Replaces any progress in a partition with a new state epoch. */
+/** Replaces any progress in a partition with a new state epoch. `kept` are the jobs that `copyDeadJobs` has copied. */
 export function startProgress(
   state: ShareGroupState,
   key: Key,
   start: Pick<Head, 'stateEpoch' | 'leaderEpoch' | 'nextOffset' | 'initialPartitions'>,
+  kept: readonly DeadJob[] = [],
 ): ShareDecision {
   const { stateEpoch, leaderEpoch, nextOffset, initialPartitions } = start;
-  const totals = { dead: 0, discarded: 0, evicted: 0, lost: 0, deadLetterTopic: '', isOrdered: false };
+  const discarded = kept.filter(({ hasLetter }) => !hasLetter).length;
+  const deadLetterTopic = (kept.length > discarded && storedOf(state, key)?.head?.deadLetterTopic) || '';
+  const totals = { dead: kept.length, discarded, evicted: 0, lost: 0, deadLetterTopic, isOrdered: false };
   const head = { stateEpoch, leaderEpoch, sequence: 0, initialPartitions, nextOffset, lastBatchEpoch: -1, ...totals };
   const slots = [...(storedOf(state, key)?.slots.keys() ?? [])];
   return checked([headRecord(key, head), ...slots.map((slot) => slotRecord(key, slot, []))]);
+}
+
+/** The dead jobs of a partition, without those that have been retried. */
+export function deadJobsOf(stored: StoredPartition | undefined): DeadJob[] {
+  const jobs = (stored ? deadJobPagesOf(stored) : []).flatMap(({ bytes }) => decodeDeadJobs(bytes));
+  return jobs.filter(({ state }) => state === 'dead').sort((a, b) => a.offset - b.offset);
+}
+
+/**
+ * Copies dead jobs into a state epoch whose head follows. The copies can span batches: they replace no page that is in
+ * use, and count only from that head on.
+ */
+export function copyDeadJobs(
+  state: ShareGroupState,
+  key: Key,
+  jobs: readonly DeadJob[],
+  stateEpoch: number,
+): ShareGroupRecord[] {
+  const stored = storedOf(state, key);
+  const used = new Set((stored ? deadJobPagesOf(stored) : []).map(({ index }) => index));
+  const records: ShareGroupRecord[] = [];
+  for (let index = 0; records.length * jobsPerPage < jobs.length; index++) {
+    if (used.has(index)) continue;
+    const from = records.length * jobsPerPage;
+    records.push(pageRecord(key, index, { stateEpoch }, encodeDeadJobs(jobs.slice(from, from + jobsPerPage))));
+  }
+  return records;
 }
 
 /** Fences earlier leaders. An unchanged head is also written, because a replaced coordinator cannot replicate it. */
@@ -165,7 +195,12 @@ function storedRange(range: shareState.ShareRange): StoredRange {
   return { firstOffset, lastOffset, deliveryCount, state, dueMs, failureCount, unfinished };
 }
 
-function pageRecord(key: Key, page: number, { stateEpoch }: Head, jobs: Uint8Array | undefined): ShareGroupRecord {
+function pageRecord(
+  key: Key,
+  page: number,
+  { stateEpoch }: Pick<Head, 'stateEpoch'>,
+  jobs: Uint8Array | undefined,
+): ShareGroupRecord {
   const { groupId: group, topicId, partition } = key;
   // The record outlives the buffer of its request.
   const value = jobs?.length ? { stateEpoch, jobs: new Uint8Array(jobs) } : null;

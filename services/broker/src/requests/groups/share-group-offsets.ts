@@ -146,12 +146,9 @@ async function alterOffsets(
     const key = `${name}/${partition}`;
     if (seen.has(key)) return result(name, partition, 'INVALID_REQUEST', 'The request repeats this partition.');
     seen.add(key);
-    const error = await coordinator.shareProgress.reset(
-      found,
-      topic,
-      partition,
-      Math.max(startOffset, logStarts[i] ?? 0),
-    );
+    const logStartOffset = logStarts[i] ?? 0;
+    const nextOffset = Math.max(startOffset, logStartOffset);
+    const error = await coordinator.shareProgress.reset(found, topic, partition, { nextOffset, logStartOffset });
     return { ...result(name, partition, error), topicId: topic.id };
   });
   return changed(await Promise.all(results));

@@ -121,7 +121,7 @@ export interface ShareProgress {
   locked: number;
   delayed: number;
   awaitingDeadLetter: number;
-  /** The records that were rejected or exhausted since the last reset, and have not been retried. */
+  /** The records that were rejected or exhausted, and have not been retried. A reset keeps the retryable ones before it. */
   dead: number;
   /** Release 0.4.0 does not report the following fields. The part of `dead` that has no dead letter. */
   discarded?:
