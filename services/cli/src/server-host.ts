@@ -1,4 +1,4 @@
-import { accessSync, constants, existsSync, readFileSync, realpathSync } from 'node:fs';
+import { accessSync, constants, existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import type { ServerHost } from '@naru/broker';
@@ -14,6 +14,7 @@ export function serverHost(): ServerHost {
       mountInfo: existsSync(mounts) ? readFileSync(mounts, 'utf8') : '',
       workingDirectory: process.cwd(),
       hasData: (directory) => ['meta.properties', 'coordinator'].some((name) => existsSync(join(directory, name))),
+      isEmpty,
       isWritable,
       realPath,
     },
@@ -22,6 +23,14 @@ export function serverHost(): ServerHost {
 
 function realPath(path: string): string {
   return existsSync(path) ? realpathSync(path) : join(realPath(dirname(path)), basename(path));
+}
+
+function isEmpty(directory: string): boolean {
+  try {
+    return readdirSync(directory).every((name) => name === 'lost+found');
+  } catch {
+    return false;
+  }
 }
 
 function isWritable(directory: string): boolean {

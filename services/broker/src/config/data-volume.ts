@@ -10,6 +10,7 @@ export interface ContainerFiles {
   readonly workingDirectory: string;
   /** Whether a node has already used the directory. */
   hasData(directory: string): boolean;
+  isEmpty(directory: string): boolean;
   isWritable(directory: string): boolean;
   /** Resolves the symbolic links in an absolute path, whose last parts need not exist. */
   realPath(path: string): string;
@@ -31,16 +32,25 @@ const usualVolumes: readonly (readonly [mountPoint: string, subdirectory?: strin
   ['/data', 'naru'],
 ];
 
-/** Keeps the data of a new node in the mounted volume. Throws `ConfigError` if that volume is not writable. */
+const otherPurposes = /^\/(etc|run|var\/run|var\/log)\/|\/logs$|backup|cert|conf|plugin|script|secret|ssl|tls/;
+
+/** Keeps the data of a new node in the mounted volume. Throws `ConfigError` if the node cannot use that volume. */
 export function withDataInVolume(given: ConfigInput, files: ContainerFiles): Rewritten {
   const placed = place(given, files);
   // Releases before 0.7.0 did not see a volume behind a link, and may have put the data into another volume.
   const { settings, movedTo } = place(given, { ...files, realPath: (path) => path });
-  if (movedTo === undefined || movedTo === placed.movedTo || !files.hasData(movedTo)) return placed;
-  return { settings, remarks: [`the data stays in ${movedTo}, because the configured volume has none`] };
+  if (movedTo !== undefined && movedTo !== placed.movedTo && files.hasData(movedTo))
+    return { settings, remarks: [`the data stays in ${movedTo}, because the configured volume has none`] };
+  if (placed.refusal !== undefined) throw cannotBeUsed('log.dirs', placed.refusal);
+  return placed;
 }
 
-function place(given: ConfigInput, files: ContainerFiles): Rewritten & { readonly movedTo?: string } {
+interface Placement extends Rewritten {
+  readonly movedTo?: string;
+  readonly refusal?: string;
+}
+
+function place(given: ConfigInput, files: ContainerFiles): Placement {
   const mounts = mountsOf(files.mountInfo);
   const isKept = (directory: string): boolean => {
     let path = files.realPath(posix.resolve(files.workingDirectory, directory));
@@ -54,34 +64,42 @@ function place(given: ConfigInput, files: ContainerFiles): Rewritten & { readonl
   const settings: Record<string, unknown> = { ...given, 'log.dirs': records.join(',') };
   if (outside.length === 0) return { settings, remarks: [] };
   const problem = `no volume is mounted at ${outside.join(' and ')}`;
-  const directory = records.find(isKept) ?? directoryInVolume(mounts, files, named.length === 0);
+  const directory = records.find(isKept) ?? directoryInVolume(mounts, files);
   // A node must never appear to lose its records because it has changed its directory.
   const hasData = [...outside, ...(directory && !files.hasData(directory) ? metadata : [])].some(files.hasData);
   if (directory === undefined || hasData || records.length > 1) {
-    const fix = directory && hasData ? `stop the node and move the data to ${directory}` : 'mount one there';
-    return { settings, remarks: [`${problem}, so the data is lost with the container; to keep it, ${fix}`] };
+    const loss = `${problem}, so the data is lost with the container`;
+    const ofVolume = records.length > 1 ? 'mount one there' : `move the data to ${directory}`;
+    const fix = directory === undefined ? fixOfUnusedVolume(mounts, files) : ofVolume;
+    if (fix !== undefined) return { settings, remarks: [], refusal: `${loss}; to keep it, ${fix}` };
+    return { settings, remarks: [`${loss}; to keep it, mount one there`] };
   }
   if (!metadata.every(isKept)) delete settings['metadata.log.dir'];
   const remarks = [`${problem}, so the data is in ${directory}`];
   return { settings: { ...settings, 'log.dirs': directory }, remarks, movedTo: directory };
 }
 
-function directoryInVolume(
-  mounts: ReadonlyMap<string, boolean>,
-  files: ContainerFiles,
-  isDefault: boolean,
-): string | undefined {
+function directoryInVolume(mounts: ReadonlyMap<string, boolean>, files: ContainerFiles): string | undefined {
   const mounted = usualVolumes.filter(([mountPoint]) => mounts.get(mountPoint));
   const directoryOf = ([mountPoint, subdirectory = '']: (typeof mounted)[number]) =>
     posix.join(mountPoint, subdirectory);
   const chosen =
     mounted.find((one) => files.hasData(directoryOf(one))) ?? mounted.find(([path]) => files.isWritable(path));
-  if (chosen !== undefined) return directoryOf(chosen);
+  return chosen && directoryOf(chosen);
+}
+
+/** Undefined unless a volume is evidently meant for the data. Without one, the user expects to lose it. */
+function fixOfUnusedVolume(mounts: ReadonlyMap<string, boolean>, files: ContainerFiles): string | undefined {
   // Directories that are mounted at /data or /kafka often contain only scripts or samples.
-  const [mountPoint] = mounted.find(([path]) => path !== '/data' && path !== '/kafka') ?? [];
-  if (mountPoint === undefined || !isDefault || files.hasData(defaultDirectory)) return undefined;
+  const isUsual = (path: string): boolean =>
+    path !== '/data' && path !== '/kafka' && usualVolumes.some(([mountPoint]) => mountPoint === path);
+  const isForData = (path: string): boolean =>
+    /data|kafka|naru/.test(path) && !otherPurposes.test(path) && (files.isEmpty(path) || files.hasData(path));
+  const [path] = [...mounts].find(([path, isChosen]) => isChosen && (isUsual(path) || isForData(path))) ?? [];
+  if (path === undefined) return undefined;
+  if (files.isWritable(path)) return `set log.dirs (KAFKA_LOG_DIRS) to the volume at ${path}`;
   const fix = "give it to the user 10001 with chown, or set 'user' of the container to its owner";
-  throw cannotBeUsed('log.dirs', `the volume at ${mountPoint} is not writable: ${fix}`);
+  return `make the volume at ${path} writable: ${fix}`;
 }
 
 /** Returns for each mount point whether the user has chosen it. An anonymous volume has a random hexadecimal name. */

@@ -16,7 +16,15 @@ function containerWith(volumes: readonly string[], more: Partial<ContainerFiles>
   ];
   const mountInfo = ['1 0 0:50 / / rw - overlay overlay rw', ...lines, ''].join('\n');
   const realPath = (path: string): string => path.replace('/opt/kafka', '/usr/local/naru');
-  return { mountInfo, realPath, workingDirectory: '/data', hasData: () => false, isWritable: () => true, ...more };
+  return {
+    mountInfo,
+    realPath,
+    workingDirectory: '/data',
+    hasData: () => false,
+    isEmpty: () => true,
+    isWritable: () => true,
+    ...more,
+  };
 }
 
 function parse(given: ConfigInput, isInContainer = false): BrokerConfig {
@@ -92,19 +100,28 @@ describe('the data directory in a container', () => {
     });
   });
 
-  test('stays where an earlier release has put its data, with a warning', () => {
-    expect(inContainer({}, ['/bitnami/kafka'], { hasData: (path) => path === '/var/lib/kafka/data' })).toMatchObject({
-      dataDirectories: ['/var/lib/kafka/data'],
-      advice: [expect.stringContaining('move the data to /bitnami/kafka/data')],
-    });
+  test('is refused if it has data outside the volume, which the node would seem to lose by moving', () => {
+    const hasData = (path: string): boolean => path === '/var/lib/kafka/data';
+    expect(() => inContainer({}, ['/bitnami/kafka'], { hasData })).toThrow('move the data to /bitnami/kafka/data');
+  });
+
+  test.each([
+    ['/var/lib/naru', {}, 'to the volume at /var/lib/naru'],
+    ['/mnt/data', { 'log.dirs': '/mnt/typo' }, 'to the volume at /mnt/data'],
+    ['/disk-1', { 'log.dirs': '/disk-1,/disk-2' }, 'no volume is mounted at /disk-2'],
+  ])('is refused with a volume at %s and %j', (volume, given, message) => {
+    expect(() => inContainer(given, [volume])).toThrow(message);
   });
 
   test('does not avoid a volume that is not writable', () => {
-    expect(() => inContainer({}, ['/bitnami'], { isWritable: () => false })).toThrow('give it to the user 10001');
+    for (const given of [{}, { 'log.dirs': '/tmp/logs' }])
+      expect(() => inContainer(given, ['/bitnami'], { isWritable: () => false })).toThrow('give it to the user 10001');
   });
 
   test('causes a warning if it is on no volume', () => {
-    expect(inContainer({}, ['/scripts']).advice).toEqual([expect.stringContaining('lost with the container')]);
+    const warning = [expect.stringContaining('lost with the container')];
+    expect(inContainer({}, ['/scripts', '/etc/kafka/secrets', '/opt/kafka/logs']).advice).toEqual(warning);
+    expect(inContainer({}, ['/sample-data'], { isEmpty: () => false }).advice).toEqual(warning);
     expect(inContainer({}, ['/var/lib/kafka/data']).advice).toEqual([]);
   });
 });
