@@ -1,6 +1,7 @@
 import { closeSync, mkdirSync, openSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Timer, Timers } from '@naru/runtime';
+import { privateFileMode } from '@naru/runtime/node';
 
 /** The limit for lines that are buffered while writes fail. Further lines are dropped and counted. */
 const waitingBytesMax = 1_048_576;
@@ -105,7 +106,7 @@ export class LogOutput {
     if (typeof this.#target === 'number') return this.#target;
     if (this.#descriptor !== undefined) return this.#descriptor;
     mkdirSync(dirname(this.#target), { recursive: true });
-    this.#descriptor = openSync(this.#target, 'a');
+    this.#descriptor = openSync(this.#target, 'a', privateFileMode);
     return this.#descriptor;
   }
 }

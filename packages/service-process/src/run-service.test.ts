@@ -15,6 +15,7 @@ beforeEach(() => {
   // The process also runs other test files, so it must not get the handlers of a node.
   vi.spyOn(process, 'once').mockReturnThis();
   vi.spyOn(process, 'on').mockReturnThis();
+  vi.spyOn(process, 'umask').mockReturnValue(0);
 });
 
 afterEach(() => {

@@ -15,8 +15,15 @@ import {
 } from '@naru/config';
 import { createLogger, type Logger, type LogLevel, type LogThreshold, Metrics, type Notice } from '@naru/observability';
 import { type Address, formatAddress, NetworkError, type Runtime, type Timer, within } from '@naru/runtime';
-import { createNodeRuntime, ignoreNodeDirectory, sharedPortWarning } from '@naru/runtime/node';
+import {
+  closeToOthers,
+  createNodeRuntime,
+  createOnlyPrivateFiles,
+  ignoreNodeDirectory,
+  sharedPortWarning,
+} from '@naru/runtime/node';
 import { parseArguments, type ServiceArguments } from './arguments.ts';
+import { type DataPath, DefaultPath } from './default-path.ts';
 import { watchForFreeze } from './freeze-watch.ts';
 import { fitPools, limitHeapGrowth } from './heap-growth.ts';
 import { LogOutput } from './log-output.ts';
@@ -42,6 +49,8 @@ export interface Service<Config> {
     sources: ProviderSources,
   ): Config;
   nodeOf(config: Config): NodeIdentity;
+  /** The node writes files for other programs, such as the output of connectors, so it keeps the user's umask. */
+  readonly keepsUmask?: boolean;
   /** Warnings about valid settings, one line each; written to standard error and to the node's log. */
   remarksOn?(config: Config): readonly string[];
   /** Resolves when the node accepts requests. */
@@ -67,6 +76,10 @@ export interface NodeIdentity {
   readonly id?: number | undefined;
   /** The directory that contains `node.pid` and `node.log`. Without one, the log is written to standard output. */
   readonly directory?: string | undefined;
+  /** Undefined if the node stores nothing on its host. */
+  readonly data?: DataPath | undefined;
+  /** The directories and files that other users must not read, besides the log. */
+  readonly privatePaths?: readonly string[];
   readonly logLevel: LogLevel;
   /** The log file to use instead of `node.log`. `-` selects standard output. */
   readonly logFile?: string | undefined;
@@ -155,6 +168,10 @@ async function runProcess<Config>(
   const { id, directory, logLevel, openFilesMax, ...node } = service.nodeOf(config);
   const logFile = node.logFile ?? (directory === undefined ? '-' : join(directory, 'node.log'));
   const name = id === undefined ? service.name : `${service.name}-${id}`;
+  const defaultPath = DefaultPath.of(node.data, id);
+  defaultPath?.check();
+  if (!service.keepsUmask) createOnlyPrivateFiles();
+  for (const path of [...(node.privatePaths ?? []), ...(logFile === '-' ? [] : [logFile])]) closeToOthers(path);
   if (directory !== undefined) await machine.disk.makeDirectory(directory);
   const output = new LogOutput(logFile === '-' ? 1 : logFile, machine.timers);
   const logger = createLogger({ level: logLevel, name, output });
@@ -190,7 +207,8 @@ async function runProcess<Config>(
   const edges = { logger, logThreshold: logger.threshold, metrics, load, onNotice };
   let freezeWatch: Timer | undefined;
   // The start is not watched, because a restart would only repeat a long recovery.
-  const onStarted = async (): Promise<void> => {
+  const onStarted = async ({ clientAddress }: RunningNode): Promise<void> => {
+    defaultPath?.remember(clientAddress.port);
     freezeWatch = await watchForFreeze(machine.timers, node.freezeTimeoutMs ?? 0, {
       onFreeze: reportUnexpected,
       onFailure: (err) => logger.warn({ err }, 'process.freeze.timeout.ms has no effect in this process'),
@@ -210,7 +228,7 @@ interface NodeRun {
   readonly streams: StandardStreams;
   /** Resolves with the reason for a shutdown. */
   readonly shutdown: Promise<string>;
-  readonly onStarted: () => Promise<void>;
+  readonly onStarted: (node: RunningNode) => Promise<void>;
 }
 
 async function runNode<Config>(
@@ -230,7 +248,7 @@ async function runNode<Config>(
   // Shutdown was requested before the node was ready. No requests were served, so nothing needs a clean shutdown.
   if (typeof node === 'string') return 0;
   const failed = new Promise<Error>((resolve) => node.onFailure(resolve));
-  await onStarted();
+  await onStarted(node);
   await pidFile?.write();
   streams.out(
     `ready ${node.name ?? service.name}${id === undefined ? '' : ` ${id}`} on ${formatAddress(node.clientAddress)}`,

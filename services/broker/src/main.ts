@@ -1,4 +1,4 @@
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { ConfigError, type ConfigInput } from '@naru/config';
 import { formatAddress, type Runtime } from '@naru/runtime';
@@ -23,6 +23,18 @@ export const service: Service<BrokerConfig> = {
   nodeOf: (config) => ({
     id: config['broker.id'],
     directory: config.nodeDirectory,
+    data: {
+      setting: 'log.dirs',
+      path: config.dataDirectories[0] as string,
+      isGiven: config.givenSettings.has('log.dirs') || config.givenSettings.has('log.dir'),
+      markers: ['meta.properties', 'coordinator'],
+      port: config.listening.bound[0]?.address.port,
+    },
+    privatePaths: [
+      ...config.dataDirectories,
+      ...(config.ownCoordinator === undefined ? [] : [String(config.ownCoordinator.settings['data.dir'])]),
+      config['audit.log.file'] || join(config.nodeDirectory, 'audit.log'),
+    ],
     logLevel: config['log.level'],
     logFile: config['log.file'],
     openFilesMax: config['max.open.files'],

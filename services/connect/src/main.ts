@@ -14,7 +14,13 @@ export function main(argv: readonly string[], files: readonly string[] = [], mod
       settings: workerSettings,
       parse: (input, written) => parseWorkerConfig(input as Properties, written, mode),
       remarksOn: ({ remarks }) => remarks,
-      nodeOf: ({ settings }) => ({ logLevel: settings['log.level'], logFile: settings['log.file'] }),
+      nodeOf: ({ settings }) => {
+        const setting = 'offset.storage.file.filename';
+        const path = settings[setting];
+        const data = path === undefined ? undefined : { setting, path, isGiven: true };
+        return { data, logLevel: settings['log.level'], logFile: settings['log.file'] };
+      },
+      keepsUmask: true,
       start: (runtime, config, edges) => startWorker(runtime, config, edges, files),
       closeTimeoutMs: ({ settings }) => settings['task.shutdown.graceful.timeout.ms'] + closeMs,
     },

@@ -4,14 +4,25 @@ import { createCoordinator } from './coordinator.ts';
 import { type CoordinatorConfig, coordinatorConfigDefinition, parseCoordinatorConfig } from './coordinator-config.ts';
 import { isDamage } from './quorum/errors.ts';
 
-const service: Service<CoordinatorConfig> = {
+const service: Service<CoordinatorConfig & { readonly isDirectoryGiven: boolean }> = {
   name: 'coordinator',
   settings: coordinatorConfigDefinition.settings,
-  parse: parseCoordinatorConfig,
+  parse: (input) => ({
+    ...parseCoordinatorConfig(input),
+    isDirectoryGiven: coordinatorConfigDefinition.isGiven('data.dir', input),
+  }),
   remarksOn: (config) => config.remarks,
   nodeOf: (config) => ({
     id: config['node.id'],
     directory: config['data.dir'],
+    data: {
+      setting: 'data.dir',
+      path: config['data.dir'],
+      isGiven: config.isDirectoryGiven,
+      markers: ['meta.json'],
+      port: config['client.port'],
+    },
+    privatePaths: [config['data.dir']],
     logLevel: config['log.level'],
     logFile: config['log.file'],
     openFilesMax: config['max.open.files'],

@@ -32,7 +32,7 @@ export function guardRun(): void {
     stdio: ['pipe', 'ignore', 'inherit'],
     detached: true,
   }).unref();
-  Object.assign(process.env, { NARU_TEST_RUN: folder, TMPDIR: folder });
+  Object.assign(process.env, { NARU_TEST_RUN: folder, TMPDIR: folder, XDG_STATE_HOME: join(folder, '.state') });
   endWithNpm();
 }
 

@@ -19,6 +19,7 @@ import { lockDirectory } from './directory-lock.ts';
 import { toDiskError } from './disk-error.ts';
 import { NodeDiskFile, smallFileBytesMax } from './disk-file.ts';
 import { locate } from './disk-location.ts';
+import { privateFileMode } from './private-files.ts';
 import { spaceOf } from './reserve-file.ts';
 
 const openDescriptor = promisify(openCallback);
@@ -122,7 +123,7 @@ async function readContent(path: string): Promise<Uint8Array> {
 }
 
 async function writeAndSync(path: string, content: Uint8Array): Promise<void> {
-  const file = await openDescriptor(path, 'w');
+  const file = await openDescriptor(path, 'w', privateFileMode);
   try {
     await writeWhole(file, content);
     await syncDescriptor(file);

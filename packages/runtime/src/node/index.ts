@@ -17,6 +17,7 @@ export { type HttpRequest, type HttpResponse, httpRequest } from './http-request
 export { importPeer } from './import-peer.ts';
 export { toNetworkError } from './network-error.ts';
 export { openFilesLimit } from './open-files-limit.ts';
+export { closeToOthers, createOnlyPrivateFiles, privateFileMode } from './private-files.ts';
 export { readBytes } from './read-bytes.ts';
 export { stalledPeers } from './stalled-peers.ts';
 export { limitThreadMemory } from './workers.ts';

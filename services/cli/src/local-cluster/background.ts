@@ -1,8 +1,19 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { existsSync, fstatSync, mkdirSync, openSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import {
+  existsSync,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readProperties } from '@naru/config';
+import { privateFileMode } from '@naru/runtime/node';
 import { CommandError } from '../command.ts';
 import { quorumActions } from '../commands/node.ts';
 import { hostSources, withProviders } from '../config-providers.ts';
@@ -75,8 +86,8 @@ async function detach(kind: Kind, id: number, folder: string, argv: readonly str
 
 /** Returns the id of the process when it is ready or has printed what it is waiting for, or undefined if it fails. */
 async function spawnDetached(argv: readonly string[], output: string): Promise<number | undefined> {
-  mkdirSync(dirname(output), { recursive: true });
-  const file = openSync(output, 'a');
+  const isNew = mkdirSync(dirname(output), { recursive: true }) !== undefined;
+  const file = openSync(output, 'a', privateFileMode);
   const sizeBefore = fstatSync(file).size;
   const newOutput = (): string => readFileSync(output).subarray(sizeBefore).toString();
   const child = spawn(process.execPath, [...process.execArgv, program(), ...argv], {
@@ -95,6 +106,8 @@ async function spawnDetached(argv: readonly string[], output: string): Promise<n
   }
   process.stderr.write(newOutput().replace(/^ready .*\n/m, ''));
   child.unref();
+  // A refused start leaves no directory, into which `mv` would put the data one level too deep.
+  if (hasEnded && isNew && readdirSync(dirname(output)).length === 1) rmSync(dirname(output), { recursive: true });
   return hasEnded ? undefined : child.pid;
 }
 

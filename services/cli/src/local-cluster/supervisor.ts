@@ -2,7 +2,7 @@ import { chmodSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { formatProperties, parseProperties } from '@naru/config';
 import type { Notice } from '@naru/observability';
-import { createNodeRuntime, ignoreInGit } from '@naru/runtime/node';
+import { closeToOthers, createNodeRuntime, ignoreInGit } from '@naru/runtime/node';
 import { CommandError } from '../command.ts';
 import { quoted } from '../doctor/finding.ts';
 import { askControl, type ControlRequest, type ControlResponse, serveControl } from './control.ts';
@@ -246,6 +246,7 @@ export class Supervisor {
     // Other users of the machine must not be able to read records and passwords.
     if (layout.isSecure) mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
     await this.#disk.makeDirectory(dirname(file));
+    closeToOthers(dirname(file));
     let existing: Record<string, string> = {};
     try {
       existing = parseProperties(readFileSync(file, 'utf8'));

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { StatsFs } from 'node:fs';
-import { mkdir, open, readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/promises';
+import { chmod, mkdir, open, readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { ListingPage, StoreBackend } from '../../object-store/guarded-store.ts';
 import {
@@ -33,6 +33,7 @@ const waiting = new Set<() => void>();
 export class DirectoryBackend implements StoreBackend {
   readonly #root: string;
   #hasRemovedAbandoned = false;
+  readonly #closed = new Set<string>();
 
   constructor(root: string) {
     this.#root = root;
@@ -68,6 +69,7 @@ export class DirectoryBackend implements StoreBackend {
         throw error;
       }
       await syncParents(path, join(this.#root, '.'));
+      await this.#closeToOthers(key.split('/', 1)[0] as string);
       // If the file system was unmounted meanwhile, the object is on this host's own disk.
       await this.#requireMarker();
     });
@@ -127,6 +129,15 @@ export class DirectoryBackend implements StoreBackend {
     if (await stat(join(this.#root, markerName)).catch(ignoreMissing)) return;
     const advice = 'check the path, and that the shared file system is mounted on this host';
     throw new ObjectStoreError('no-store', `the directory is not a store, because ${markerName} is missing; ${advice}`);
+  }
+
+  /** Earlier releases left their folders open. The root keeps its mode, because other programs may use it too. */
+  async #closeToOthers(name: string): Promise<void> {
+    if (this.#closed.has(name)) return;
+    this.#closed.add(name);
+    const folder = join(this.#root, name);
+    const found = await stat(folder).catch(ignoreMissing);
+    if (found?.isDirectory() && found.mode & 0o007) await chmod(folder, found.mode & 0o7770).catch(() => {});
   }
 
   #requireSpace(system: StatsFs, bytes: number): void {
