@@ -62,7 +62,7 @@ test('an outage of the store is reported, and points resume after it, also witho
 });
 
 test('other replicas step in for a broker without the store, and only the last replica saves without a witness', async () => {
-  const { cluster, bucket, send, enable, round, values, point } = await backupWorld();
+  const { cluster, bucket, send, enable, round, values, point } = await backupWorld({ 'min.insync.replicas': '1' });
   await enable();
   bucket.faultsOf.set('b2', { missing: true });
   await send(3);
