@@ -6,6 +6,7 @@ import { startApacheBroker } from './apache-broker.ts';
 import { acknowledgedInListener, consumerDefaultScenarios } from './consumer-defaults.ts';
 import { scenarios, scenariosSinceKafka4, usesTransactionVersion } from './scenarios.ts';
 import { securityScenarios } from './security.ts';
+import { sinkGap } from './sink-gap.ts';
 import { lostStreamsAssignment } from './streams-heartbeat.ts';
 import { throttlingScenarios } from './throttling.ts';
 import { wordCount } from './word-count.ts';
@@ -30,6 +31,7 @@ export function sdkOnKafka(version: string, only = /./): OwnSuite {
         ...(isRecent
           ? { ...workerScenarios, ...workerDefaultScenarios, ...unsafeDefaultScenarios }
           : { 'a worker fails without share groups': withoutShareGroups }),
+        'a sink reports the records that were deleted before it read them': sinkGap,
         ...administrationScenarios,
         ...throttlingScenarios,
         ...securityScenarios(broker),

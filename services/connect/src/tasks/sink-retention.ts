@@ -4,7 +4,7 @@ import type { TopicOffset } from '../api/record.ts';
 import type { SinkPlan } from '../plugins/plan.ts';
 import type { TaskScope } from './task.ts';
 
-/** A position that was outside its log. The log now starts at `logStart`. */
+/** A position that was outside its log. The log now starts at `logStart`, which Apache Kafka gives as -1. */
 interface Reset extends TopicOffset {
   readonly logStart: bigint;
 }
@@ -32,7 +32,9 @@ export class SinkRetention {
     const resets = [...this.#resets.values()];
     const committed = await this.#consumer.committed(resets);
     for (const [i, reset] of resets.entries()) {
-      const { topic, partition, offset, logStart } = reset;
+      const { topic, partition, offset } = reset;
+      const logStart =
+        reset.logStart >= 0n ? reset.logStart : (await this.#consumer.beginningOffsets([reset]))[0]!.offset;
       if (this.#resets.get(partitionKey(reset)) === reset) this.#resets.delete(partitionKey(reset));
       // An offset in the target lags behind the group's if the last records were filtered out or were markers.
       const own = committed[i]?.offset ?? 0n;
