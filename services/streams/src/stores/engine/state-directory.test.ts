@@ -113,12 +113,22 @@ test('rejects a newer format and leaves it alone', () => {
   expect(readFileSync(file, 'latin1')).toContain('precious');
 });
 
-test('reads a directory of format 1', () => {
+function copyFormat1(): void {
   const archive = gunzipSync(readFileSync(new URL('contracts/format-1.json.gz', import.meta.url)));
   for (const [name, hex] of Object.entries<string>(JSON.parse(archive.toString()))) {
     mkdirSync(dirname(join(path, name)), { recursive: true });
     writeFileSync(join(path, name), hex, 'hex');
   }
+}
+
+test('a directory of format 1 that was copied without its times counts as old', () => {
+  copyFormat1();
+  const { state } = new ActiveState(window('s', text, { size: 1, retention: 10 }), lock().openTask('0_0'));
+  expect(state.position('s')?.completeAtMs).toBe(0);
+});
+
+test('reads a directory of format 1', () => {
+  copyFormat1();
   utimesSync(join(path, '0_0', 'offset-sum'), 7, 7);
   const directory = lock();
   expect([directory.processId, directory.offsetSums().get('0_0')]).toEqual(['old', 2]);

@@ -26,7 +26,9 @@ export class TaskFiles {
 
   /** When the task was last opened or committed, or 0 if that is unknown. */
   lastUsedMs(): number {
-    return Math.floor(statSync(this.#offsetSum, { throwIfNoEntry: false })?.mtimeMs ?? 0);
+    const { mtimeMs = 0, birthtimeMs = 0 } = statSync(this.#offsetSum, { throwIfNoEntry: false }) ?? {};
+    // A file that was never overwritten may be a copy that has lost its time.
+    return Math.abs(mtimeMs - birthtimeMs) < 1_000 ? 0 : Math.floor(mtimeMs);
   }
 
   /** Overwrites in place, so that a reader never finds the file empty. */
