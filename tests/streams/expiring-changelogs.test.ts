@@ -26,16 +26,17 @@ const join = (builder: StreamsBuilder) =>
     })
     .to('out', text);
 
-async function start(isRestricted = false): Promise<{
+async function start(...denied: readonly ('delete' | 'alter-configs' | 'describe-configs')[]): Promise<{
   world: World;
   write: (topic: string, value: string, atMs: number) => Promise<void>;
 }> {
-  const settings = isRestricted
-    ? { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' }
-    : {};
+  const settings =
+    denied.length > 0 ? { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' } : {};
   const world = await World.start([], 1, 1, { 'log.retention.check.interval.ms': 1_000, ...settings });
-  if (isRestricted)
-    await (await Acls.create(world.cluster)).set(everythingBut([{ operation: 'delete', type: 'topic' }]));
+  if (denied.length > 0)
+    await (await Acls.create(world.cluster)).set(
+      everythingBut(denied.map((operation) => ({ operation, type: 'topic' }))),
+    );
   await world.cluster.createTopic('out', 2, 1);
   for (const topic of ['in', 'other']) await world.cluster.createTopic(topic, 2, 1, { 'retention.ms': '-1' });
   const beganMs = world.cluster.client.runtime.clock.wallMs();
@@ -72,6 +73,34 @@ test.each([
   expect((await world.read('out')).at(-1)).toBe(result);
 });
 
+const createLimitedChangelog = ({ cluster }: World) =>
+  cluster.createTopic('app-rows-changelog', 2, 1, { 'cleanup.policy': 'compact,delete', 'retention.ms': '90060000' });
+
+test('an open window also survives in a changelog that Java or 0.9.1 has created', async () => {
+  const { world, write } = await start();
+  const run = () => world.run(() => topologyOf((builder) => count(builder, 'tumbling')), defaults);
+  await createLimitedChangelog(world);
+  const first = await run();
+  await write('in', 'first', 0);
+  await world.sim.complete(first.app.close());
+  await write('in', 'second', 1_000);
+  await passDays(world, 3);
+  await run();
+  await world.settle();
+  expect((await world.read('out')).at(-1)).toBe('count=2');
+});
+
+test.each(['alter-configs', 'describe-configs'] as const)(
+  'without %s, an instance does not start with such a changelog, and names the permission',
+  async (operation) => {
+    const { world } = await start(operation);
+    const run = (logging = {}) => world.run(() => topologyOf((builder) => count(builder, 'tumbling', logging)));
+    await createLimitedChangelog(world);
+    await expect(run()).rejects.toThrow(/app-rows-changelog have retention.ms=-1. Grant AlterConfigs/);
+    await run({ 'retention.ms': 90_060_000 });
+  },
+);
+
 test.each([
   ['closed windows are deleted a day after their retention', {}, 1n],
   ['retention.ms in `logging` leaves the deletion to the brokers', { 'retention.ms': -1 }, 0n],
@@ -99,7 +128,7 @@ test('the default guarantee also deletes closed windows', async () => {
 });
 
 test('an instance that may not delete them continues, and names the permission', async () => {
-  const { world, write } = await start(true);
+  const { world, write } = await start('delete', 'alter-configs');
   const instance = await world.run(() => topologyOf((builder) => count(builder, 'tumbling')), defaults);
   await world.sim.runFor(30_000);
   await write('in', 'v', 0);

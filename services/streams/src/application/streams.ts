@@ -15,6 +15,7 @@ import { topologyOf, withExports } from '../threads/topology-module.ts';
 import type { Topology } from '../topology/topology.ts';
 import type { RestoreProgress, ThreadContext } from '../worker/thread-context.ts';
 import { Worker } from '../worker/worker.ts';
+import { keepOpenWindows } from './changelog-retention.ts';
 import { lockStateDirectory, startCleanup } from './directory.ts';
 import { withDefaultGuarantee } from './guarantee.ts';
 import { InstanceStores } from './instance-stores.ts';
@@ -74,7 +75,6 @@ export class Streams {
   readonly #events = new EventEmitter();
   #stores: InstanceStores | undefined;
   #supervisor: Supervisor | undefined;
-  /** Ends the wait for the topics that are checked and created at startup. */
   #state: StreamsState = 'created';
   /** Settles when the application has stopped. */
   #ended: Promise<void> = Promise.resolve();
@@ -255,6 +255,7 @@ export class Streams {
       await refuseRenamedTopics(client, admin, topology, settings.applicationId);
       const counts = await prepareTopics(admin, topology, settings.applicationId, settings.replicationFactor);
       this.#stores?.layOut(counts);
+      await keepOpenWindows(admin, topology, settings.applicationId, counts, this.#logger);
       await warnOfMissingOutputs(admin, topology, settings, this.#logger);
     };
     // Neither a call nor the close of its connection ends quickly if the broker is silent.
