@@ -5,8 +5,9 @@ import { defaults, text, topologyOf, World } from './simulated-world.ts';
 type Stream = KStream<string, string>;
 type Declare = (stream: Stream) => unknown;
 
-const count = (stream: Stream, store?: string) =>
-  stream.groupByKey().count({ store }).toStream().mapValues(String).to('out', text);
+const count = (stream: Stream, store?: string, topic = 'out') =>
+  stream.groupByKey().count({ store }).toStream().mapValues(String).to(topic, text);
+const other = (stream: Stream, store?: string) => count(stream, store, 'other');
 const filtered = (stream: Stream) => stream.filter(() => true);
 const oldName = 'KSTREAM-AGGREGATE-STATE-STORE-0000000001';
 const topicsOf = async ({ sim, client }: World) =>
@@ -36,6 +37,81 @@ test.each(['classic', 'streams'] as const)(
   },
 );
 
+const both = (stream: Stream) => [count(stream), other(stream)];
+const swapped = (stream: Stream) => [other(stream), count(stream)];
+const extended = (stream: Stream) => {
+  const counts = stream.groupByKey().count().toStream().mapValues(String);
+  counts.to('out', text);
+  other(counts.selectKey(() => 'all').repartition(text));
+};
+const changes = {
+  'a store is added before another': [count, swapped],
+  'a store is added to one with the same output': [count, (stream) => [count(stream), count(stream)]],
+  'the first store is removed': [both, other],
+  'two stores change places': [both, swapped],
+} satisfies Record<string, [Declare, Declare]>;
+
+/** Commits the same offsets without their metadata, as if a release before 0.10.0 or Java had run the application. */
+async function forgetSignatures({ sim, client }: World): Promise<void> {
+  const offsets = await sim.complete(client.admin().listGroupOffsets('app'));
+  const plain = offsets.map(({ topic, partition, offset = 0n }) => ({ topic, partition, offset }));
+  await sim.runFor(3_000);
+  await sim.complete(client.admin().alterGroupOffsets('app', plain));
+}
+
+test.each(Object.entries(changes))('no store receives the state of another if %s', async (title, [before, after]) => {
+  const world = await World.start(['in', 'out', 'other']);
+  await run(world, before, 100);
+  const topics = await topicsOf(world);
+  const refusal = `-changelog may hold the records of another operator`;
+  await expect(run(world, after)).rejects.toThrow(refusal);
+  if (!title.includes('places')) {
+    await forgetSignatures(world);
+    await expect(run(world, after)).rejects.toThrow(refusal);
+  }
+  expect(await topicsOf(world)).toEqual(topics);
+  await run(world, before === count ? (stream) => [other(stream, 'new'), count(stream, oldName)] : before, 5);
+  expect((await world.read('out')).at(-1)).toBe('k=105');
+});
+
+test.each([
+  ['a store is added after it', count, both],
+  ['a store is added behind it', count, extended],
+  ['a later store is removed', both, count],
+  ['its output changes', other, count],
+])('a store keeps its generated name and its state if %s', async (_, before, after) => {
+  const world = await World.start(['in', 'out', 'other']);
+  await run(world, before, 100);
+  await run(world, after, 3);
+  await run(world, after, 2);
+  expect((await world.read('out')).at(-1)).toBe('k=105');
+});
+
+test('without signatures, an unused store of the same kind is in the way only until its topic is deleted', async () => {
+  const world = await World.start(['in', 'out', 'other']);
+  await run(world, both, 100);
+  await forgetSignatures(world);
+  const error = await run(world, count).catch((thrown) => thrown);
+  await world.sim.complete(world.client.admin().deleteTopics([/(\S+) is unused/.exec(error.message)?.[1] ?? '']));
+  await run(world, count, 5);
+  expect((await world.read('out')).at(-1)).toBe('k=105');
+});
+
+test('a new repartition topic cannot take the unprocessed records of another', async () => {
+  const world = await World.start(['in', 'out', 'other']);
+  const through = (stream: Stream, topic: string, isStuck = false) =>
+    stream
+      .repartition(text)
+      .peek(() => (isStuck ? new Promise(() => {}) : undefined))
+      .to(topic, text);
+  const added = (stream: Stream) => [through(stream, 'other'), through(stream, 'out')];
+  await run(world, (stream) => through(stream, 'out', true), 3);
+  await expect(run(world, added)).rejects.toThrow(/-repartition may hold the records of another operator/);
+  await run(world, (stream) => through(stream, 'out'));
+  await run(world, added);
+  expect([(await world.read('out')).length, (await world.read('other')).length]).toEqual([5, 1]);
+});
+
 test('a store may be replaced after its changelog was deleted', async () => {
   const world = await World.start(['in', 'out']);
   await run(world, (stream) => count(stream, 'old'));
@@ -54,7 +130,7 @@ test('a store may be added or removed, and renamed while it has no rows', async 
 });
 
 test.each([undefined, 'named'])(
-  'applications whose ids are prefixes of each other are told apart: %s',
+  'the topics of an application with a longer id do not count, with the store %s',
   async (store) => {
     const world = await World.start(['in', 'out']);
     const both = ['app', 'app-v2'].map((applicationId) => ({ applicationId }));

@@ -1,8 +1,10 @@
-// Generated names change when an operator is added. The old topics, which nothing reads then, are the only sign of it.
+// Generated names change when an operator is added or removed. An old topic is then unused, or has another owner.
 import { type Admin, AuthorizationError, type Client, type CommittedOffset } from '@naru/client';
 import { TopologyError } from '../errors.ts';
+import { generatedTopics } from '../topology/generated-topics.ts';
 import type { Topology } from '../topology/topology.ts';
 import { taskGroups } from './plan.ts';
+import { shiftedNames } from './shifted-names.ts';
 
 const changelog = /-changelog$/;
 const repartition = /-(repartition|subscription-(registration|response)(-\d{10})?-topic)$/i;
@@ -32,15 +34,14 @@ export async function refuseRenamedTopics(
     changelog.test(topic)
       ? newChangelogs.length > 0
       : repartition.test(topic) && (newRepartitions.length > 0 || used.has(topic.replace(repartition, '-changelog')));
-  const unused = existing.filter(
-    (name) => name.startsWith(`${applicationId}-`) && !used.has(name) && hasSuccessor(name),
-  );
-  if (unused.length === 0) return;
+  const unused = existing.filter((name) => name.startsWith(`${applicationId}-`) && !used.has(name));
+  const replaced = unused.filter(hasSuccessor);
+  if (replaced.length === 0 && generatedTopics(topology).length === 0) return;
   const offsets = await admin.listGroupOffsets(applicationId);
   if (offsets.every(({ offset }) => offset === undefined)) return;
-  const groupIds = (await admin.listGroups()).map(({ groupId }) => groupId);
+  const groupIds = replaced.length === 0 ? [] : (await admin.listGroups()).map(({ groupId }) => groupId);
   const left: string[] = [];
-  for (const topic of unused)
+  for (const topic of replaced)
     if (isOwn(topic, applicationId, groupIds) && (await hasUnread(client, topic, offsets))) left.push(topic);
   const reset = `reset the application with kafka-streams-application-reset --application-id ${applicationId}`;
   const stores = left.filter((topic) => changelog.test(topic));
@@ -58,6 +59,18 @@ export async function refuseRenamedTopics(
         "option 'name', or run the previous version until its lag is 0. To discard the records, delete the unused " +
         `topic. To process all input again, ${reset}`,
     );
+  for (const [kept, other] of shiftedNames(topology, { applicationId, existing, unused }, offsets)) {
+    const isEmpty = async (topic: string): Promise<boolean> =>
+      isMissing(topic) || !(await hasUnread(client, topic, offsets));
+    if ((await isEmpty(kept)) && (await isEmpty(other))) continue;
+    const change = isMissing(other) ? 'is new' : used.has(other) ? 'has changed places with it' : 'is unused';
+    throw new TopologyError(
+      `${kept} may hold the records of another operator, because its name is generated and ${other} ${change}. ` +
+        "Give each new operator a name of its own, and keep the old name of each other one, with the option 'store' " +
+        "or 'name'. describe() of the previous version shows the old names. If an operator was removed and no name " +
+        `has changed, delete its topic. To rebuild all state, ${reset}`,
+    );
+  }
 }
 
 /** The topics of the application `orders-v2` also have the prefix of `orders`. */

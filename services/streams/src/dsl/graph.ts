@@ -52,7 +52,7 @@ export class Graph {
 
   /** Does not modify the graph, so it can be built again. */
   build({ optimize = false, requireNames = false }: BuildOptions): Topology {
-    const topology = new Topology();
+    const topology = new Topology().addGeneratedNames(this.#generatedNames);
     const edges = optimize ? mergeRepartitions(this.#parents) : this.#parents;
     const waiting = new Map(edges);
     while (waiting.size > 0) {
@@ -69,7 +69,7 @@ export class Graph {
     }
     for (const group of this.#copartitioned) topology.copartition(...group.map(({ name }) => name));
     checkFixedPartitions(topology);
-    if (requireNames) rejectGeneratedNames(topology, this.#generatedNames);
+    if (requireNames) rejectGeneratedNames(topology);
     for (const node of topology.nodes) if (node.kind === 'processor') node.isBuiltIn = !hasRole(node, 'custom');
     return topology;
   }

@@ -2,8 +2,8 @@ import { TopologyError } from '../errors.ts';
 import type { Topology } from '../topology/topology.ts';
 
 /** Throws if a store or internal topic has a generated name. The first lines of the message are the same as in Java. */
-export function rejectGeneratedNames(topology: Topology, generated: readonly string[]): void {
-  const isGenerated = (name: string): boolean => generated.some((part) => name.includes(part));
+export function rejectGeneratedNames(topology: Topology): void {
+  const isGenerated = (name: string): boolean => topology.isGenerated(name);
   const stores = [...topology.stores.keys()].filter(isGenerated);
   const logged = stores.filter((store) => topology.changelogOf(store, '')?.isSource === false);
   const lines = Object.entries({

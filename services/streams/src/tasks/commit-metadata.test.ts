@@ -33,3 +33,16 @@ test('the progress in many topics stays within the default limit of the brokers'
 test.each(['', 'reset by hand', 'AgAAAAAAAAPoAAAAAX////8='])('other text counts as nothing: %j', (text) => {
   expect(decodeCommitMetadata(text)).toEqual({ partitionTime: -1, processors: new Map() });
 });
+
+test('signatures are kept as far as they fit, and are no metadata of processors', () => {
+  fc.assert(
+    fc.property(fc.array(fc.tuple(fc.nat(), fc.nat()), { minLength: 1, maxLength: 300, size: 'max' }), (entries) => {
+      const signatures = new Map(entries);
+      const text = encodeCommitMetadata({ partitionTime: 1, processors: new Map(), signatures });
+      const decoded = decodeCommitMetadata(text);
+      expect(text.length).toBeLessThan(4_096);
+      expect(decoded.processors.size).toBe(0);
+      expect([...(decoded.signatures ?? [])].slice(0, 80)).toEqual([...signatures].slice(0, 80));
+    }),
+  );
+});

@@ -19,6 +19,8 @@ export interface CommitMetadata {
   readonly progress?: number | undefined;
   /** The processed records after the committed offset of a merged topic. */
   readonly merged?: ReadonlyMap<string, readonly Cut[]> | undefined;
+  /** The signatures of the task's topics with generated names, by the hash of the name. */
+  readonly signatures?: ReadonlyMap<number, number> | undefined;
 }
 
 const version = 2;
@@ -27,6 +29,7 @@ const nothing: CommitMetadata = { partitionTime: -1, processors: new Map() };
 const progressName = 'naru progress';
 const cutsName = /^naru cuts (\S+)((?: \d{1,16},-?\d{1,16},\d{1,16})+)$/;
 const writtenName = /^naru written (\S+) (-?\d+)$/;
+const signatureName = /^naru sig (\d{1,10})$/;
 /** The default of `offset.metadata.max.bytes` before Base64, less the room for cuts that 0.6.0 may add to a copy. */
 const bytesMax = 3_072 - 512;
 
@@ -47,6 +50,11 @@ export function encodeCommitMetadata({ partitionTime, written, progress, merged,
     bytes += entryBytes(name);
     // The default is right for ordered input, whereas a refused commit would stop the application.
     if (bytes <= bytesMax) processors.set(name, time);
+  }
+  for (const [key, signature] of rest.signatures ?? []) {
+    const name = `naru sig ${key}`;
+    bytes += entryBytes(name);
+    if (bytes <= bytesMax) processors.set(name, signature);
   }
   const parts = [Buffer.of(version), int64(partitionTime)];
   if (processors.size > 0) parts.push(int32(processors.size));
@@ -73,7 +81,7 @@ export function decodeCommitMetadata(text: string): CommitMetadata {
 
 function withOwnFields(partitionTime: number, entries: ReadonlyMap<string, number>): CommitMetadata {
   const [processors, merged] = [new Map<string, number>(), new Map<string, Cut[]>()];
-  const written = new Map<string, number>();
+  const [written, signatures] = [new Map<string, number>(), new Map<number, number>()];
   const cutOf = (text: string): Cut => {
     const [end = 0, time = 0, offset = 0] = text
       .split(',')
@@ -83,7 +91,9 @@ function withOwnFields(partitionTime: number, entries: ReadonlyMap<string, numbe
   for (const [name, value] of entries) {
     const [, topic, cuts = ''] = cutsName.exec(name) ?? [];
     const [, target, asOf] = writtenName.exec(name) ?? [];
+    const [, key] = signatureName.exec(name) ?? [];
     if (topic !== undefined) merged.set(topic, cuts.trim().split(' ').map(cutOf));
+    else if (key !== undefined) signatures.set(Number(key), value);
     else if (target !== undefined) {
       // An earlier release keeps copying the entry while the partition time advances.
       if (Number(asOf) === partitionTime && value !== partitionTime) written.set(target, value);
@@ -96,6 +106,7 @@ function withOwnFields(partitionTime: number, entries: ReadonlyMap<string, numbe
     ...(progress !== undefined && { progress }),
     ...(merged.size > 0 && { merged }),
     ...(written.size > 0 && { written }),
+    ...(signatures.size > 0 && { signatures }),
   };
 }
 

@@ -31,6 +31,7 @@ export class Topology {
   /** Store → the source topic that is its changelog. */
   readonly #sourceChangelogs = new Map<string, string>();
   #copartitioned: ReadonlySet<SourceNode>[] = [];
+  readonly #generatedNames: string[] = [];
 
   /** Adds a node that reads topics. */
   addSource<K, V, Name extends string = string>(
@@ -194,6 +195,17 @@ export class Topology {
     this.#internalTopics.add(topic);
     if (partitions !== undefined) this.#fixedPartitions.set(topic, partitions);
     return this;
+  }
+
+  /** @internal */
+  addGeneratedNames(names: readonly string[]): this {
+    this.#generatedNames.push(...names);
+    return this;
+  }
+
+  /** Whether the name of a store or internal topic depends on the number of operators before it. @internal */
+  isGenerated(name: string): boolean {
+    return this.#generatedNames.some((part) => name.includes(part));
   }
 
   /** Uses the source topic of a store as its changelog. @internal */

@@ -8,6 +8,7 @@ import type { TaskState } from '../stores/task-state.ts';
 import { decodeCommitMetadata, encodeCommitMetadata } from '../tasks/commit-metadata.ts';
 import { StreamTask } from '../tasks/stream-task.ts';
 import type { TaskHost, TaskRecord } from '../tasks/task-host.ts';
+import { generatedTopics, hashOf } from '../topology/generated-topics.ts';
 import { positionOf, type ReadChangelog, type Restoration } from './restoration.ts';
 import { TaskInput } from './task-input.ts';
 import type { ThreadContext } from './thread-context.ts';
@@ -45,6 +46,7 @@ export class ActiveTask {
   /** True while a commit waits for the task's promises. The task starts no new records in that time. */
   isDraining = false;
   readonly #context: ThreadContext;
+  readonly #signatures = new Map<number, number>();
   #progressAtMs: number;
   #isWarned = false;
   /** A merged input can advance without a change of its offset. */
@@ -60,6 +62,8 @@ export class ActiveTask {
     this.changelogs = new Map(changelogs.map((changelog) => [changelog.topic, changelog]));
     for (const { topic, retentionMs } of group.changelogs)
       if (retentionMs !== undefined) this.expiringChangelogs.set(topic, { retentionMs, latestTimestamp: -1 });
+    for (const { name, owner, signature } of generatedTopics(topology))
+      if (group.nodes.includes(owner)) this.#signatures.set(hashOf(name), signature);
     this.sensors = { process: sensor(), lateness: sensor(), endToEnd: sensor() };
     this.#context = context;
     this.#progressAtMs = runtime.clock.monotonicMs();
@@ -136,7 +140,7 @@ export class ActiveTask {
     const { metadata: processors, streamTime } = this.task.running;
     const outputs = [...this.task.running.progress.values()];
     const progress = Math.max(...outputs.map(({ time }) => time));
-    const common = { processors, progress: progress > streamTime ? progress : undefined };
+    const common = { processors, signatures: this.#signatures, progress: progress > streamTime ? progress : undefined };
     return this.inputs.flatMap(({ place, queue: { partitionTime } }, index) => {
       const { offset, cuts = [] } = next[index]!;
       const merged = cuts.length === 0 ? undefined : new Map([[place.topic, cuts]]);
