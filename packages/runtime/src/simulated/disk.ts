@@ -30,6 +30,8 @@ interface Fault {
 
 /** The disk of one machine. It survives the processes that use it. Its methods inject faults. */
 export class SimulatedDisk {
+  /** The error of the clock that dates the files. `SimulatedNode.setWallOffset` sets it. */
+  wallOffsetMs = 0;
   /** @internal */
   tree: FileTree;
   readonly #newTree: () => FileTree;
@@ -44,7 +46,7 @@ export class SimulatedDisk {
 
   /** @internal Created with its node. */
   constructor(loop: EventLoop, random: SeededRandom, times: DiskTimes) {
-    this.#newTree = () => new FileTree(() => loop.wallStartMs + loop.nowMs);
+    this.#newTree = () => new FileTree(() => loop.wallStartMs + loop.nowMs + this.wallOffsetMs);
     this.tree = this.#newTree();
     this.#random = random;
     this.times = times;

@@ -139,9 +139,10 @@ export class SimulatedNode {
     };
   }
 
-  /** Sets the error of the wall clock from now on. The monotonic clock is not affected. */
+  /** Sets the error of the wall clock, which also dates the files, from now on. The monotonic clock is not affected. */
   setWallOffset(offsetMs: number): void {
     this.#wallOffsetMs = offsetMs;
+    this.disk.wallOffsetMs = offsetMs;
   }
 
   /**
