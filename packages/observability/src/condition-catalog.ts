@@ -234,6 +234,14 @@ const catalog = {
     why: 'Records stay on the disk, because their removal lacks evidence.',
     remedy: 'Correct the reported cause, such as a wrong clock. See docs/internals/removal.md.',
   },
+  'retention-held': {
+    of: ['broker'],
+    severity: 'warning',
+    over: 'no share group holds back the retention',
+    why: 'Records stay beyond the default retention, because a share group has unfinished or dead jobs among them.',
+    remedy:
+      'Run the workers, retry the dead jobs with `naru dead-jobs retry --group GROUP --all`, or delete an unused group with `naru share-groups --delete --group GROUP`. To let jobs expire, set `retention.ms` of the topic.',
+  },
   'backup-overdue': {
     of: ['broker'],
     severity: 'warning',

@@ -30,8 +30,8 @@ export const faultyNodeMutants: readonly Mutant[] = [
     guard: 'row 78',
     test: 'tests/simulation/damage/host-faults.test.ts',
     file: 'services/broker/src/replication/removal/expiry.ts',
-    line: 'const end = await endAt(nowMs, config, confirmedEnd);',
-    wrong: 'const end = agreedEnd;',
+    line: 'end = await endAt(nowMs, config, Math.max(witnessedEnd, this.#observedEnd(log, retentionMs)));',
+    wrong: 'end = agreedEnd;',
   },
   {
     name: 'shrink-to-a-dead-leader',

@@ -188,6 +188,7 @@ export function parseBrokerConfig(
   const access = problems.attempt(() => accessOf(parsed));
   const dataDirectories = problems.attempt(() => dataDirectoriesOf(parsed['log.dirs'])) ?? [];
   problems.throwIfAny();
+  const given = givenSettings(brokerConfigDefinition, forms.settings);
   return {
     ...parsed,
     'broker.id': id as number,
@@ -201,8 +202,8 @@ export function parseBrokerConfig(
     listenerLimits,
     connectionsPerAddress: perAddress as ReadonlyMap<string, number>,
     access,
-    givenSettings: givenSettings(brokerConfigDefinition, forms.settings),
-    topicDefaults: topicDefaultsOf(parsed),
+    givenSettings: given,
+    topicDefaults: topicDefaultsOf(parsed, given),
     ...givenFactors(settings),
     ownCoordinator: service?.ownCoordinator,
     remarks: [

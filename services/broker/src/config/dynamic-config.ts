@@ -225,7 +225,8 @@ export class DynamicConfig {
 
   #deriveTopicDefaults(): void {
     const minIsr = this.get('min.insync.replicas') ?? this.minIsrOfUpgrade;
-    this.#topicDefaults = topicDefaultsOf({ ...this.#config, ...this.#values, 'min.insync.replicas': minIsr });
+    const values = { ...this.#config, ...this.#values, 'min.insync.replicas': minIsr };
+    this.#topicDefaults = topicDefaultsOf(values, this.#config.givenSettings);
   }
 
   #warnUnknownCordons(): void {

@@ -38,6 +38,7 @@ export function logConfigOf(defaults: LogConfig, overrides: ConfigOverrides, log
       // No log reads the lists of throttled replicas, which take five times the memory once they are parsed.
       if (name.endsWith('.throttled.replicas')) continue;
       if (logConfigDefinition.has(name)) values[name] = logConfigDefinition.parseValue(name, value);
+      if (name === 'retention.ms') delete values.isRetentionUnset;
     } catch (error) {
       logger.warn({ err: error, setting: name, value }, 'invalid topic setting; the default is used');
     }

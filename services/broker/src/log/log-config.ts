@@ -36,7 +36,7 @@ const logSettings = {
     type: 'long',
     default: 7 * 24 * 60 * 60 * 1000,
     min: -1,
-    doc: 'A segment is deleted once its newest record is older than this, in milliseconds. -1 means no limit.',
+    doc: 'A segment is deleted once its newest record is older than this, in milliseconds. -1 means no limit. If neither the topic nor the broker sets it, it also counts from the arrival of a record, and keeps the unfinished and dead jobs of share groups.',
   },
   'retention.bytes': {
     type: 'long',
@@ -196,7 +196,13 @@ const logSettings = {
 /** All settings that a topic accepts, including those that have no effect. */
 export const logConfigDefinition = defineConfig({ ...logSettings, ...unusedTopicSettings });
 
-export type LogConfig = ConfigValues<typeof logSettings>;
+export type LogConfig = ConfigValues<typeof logSettings> & {
+  /**
+   * Neither the topic nor the broker states `retention.ms`. It then also counts from the arrival of a record, and spares
+   * the jobs of share groups.
+   */
+  readonly isRetentionUnset?: boolean;
+};
 
 /** A compacted log keeps the last record of every key, so every record needs a key. */
 export function isCompacted(config: Pick<LogConfig, 'cleanup.policy'>): boolean {
@@ -221,7 +227,8 @@ export function localRetentionOf(config: LogConfig): LogConfig {
     if (config[`local.retention.${unit}`] !== sameAsTotal) return config[`local.retention.${unit}`];
     return config[`retention.${unit}`];
   };
-  return { ...config, 'cleanup.policy': ['delete'], 'retention.ms': limit('ms'), 'retention.bytes': limit('bytes') };
+  const limits = { 'retention.ms': limit('ms'), 'retention.bytes': limit('bytes') };
+  return { ...config, ...limits, 'cleanup.policy': ['delete'], isRetentionUnset: false };
 }
 
 /** Only whole segments leave the disk, so those of a tiered log are a fraction of its local retention. */

@@ -5,7 +5,7 @@ import type { LogConfig } from './log-config.ts';
 import type { LogHealth } from './log-health.ts';
 import { emptyReadAt, type LogTail } from './log-tail.ts';
 import type { DamagedBatch, FetchedBatches, ReadResult } from './log-types.ts';
-import { isExpired, showsAge } from './retention.ts';
+import { isExpired, showsAge, showsArrival } from './retention.ts';
 import { confirmLargestTimestamp } from './segment/batch-lookup.ts';
 import { findCorruptOffset } from './segment/offset-check.ts';
 import { logSuffix, type Segment, timeIndexSuffix } from './segment/segment.ts';
@@ -92,7 +92,7 @@ export class LogReader {
   /**
    * Returns the end offset of the records that retention deletes, which is never above the high watermark. The age of
    * each segment is verified against its batches. If they do not show it, the modification time of the file counts,
-   * but only for segments up to `fileTimesEnd`.
+   * but only for segments up to `fileTimesEnd`. A retention that nobody has set needs both to be old enough.
    */
   async expiredEnd(
     nowMs: number,
@@ -128,8 +128,12 @@ export class LogReader {
       const usesFileTime = !isTold && segment.nextOffset <= fileTimesEnd;
       const newestMs = isTold ? maxTimestampMs : usesFileTime ? ((await segment.writtenMs()) ?? nowMs) : nowMs;
       if (!isExpired({ sizeBytes, newestMs }, logBytes, config, nowMs)) break;
-      // The headers of understated batches do not show their age, so the last write must be old enough too.
-      if (isTold && segment.hasUnderstatedBatches !== false) {
+      if (isTold && config.isRetentionUnset) {
+        const writtenMs = (await segment.writtenMs()) ?? nowMs;
+        const isConfirmed = showsArrival(maxTimestampMs, writtenMs) || segment.nextOffset <= fileTimesEnd;
+        if (!isExpired({ sizeBytes, newestMs: isConfirmed ? writtenMs : nowMs }, logBytes, config, nowMs)) break;
+      } else if (isTold && segment.hasUnderstatedBatches !== false) {
+        // The headers of understated batches do not show their age, so the last write must be old enough too.
         const written = { sizeBytes, newestMs: (await segment.writtenMs()) ?? nowMs };
         const isRecent = !isExpired(written, logBytes, config, nowMs);
         if (isRecent && (await this.readDisk(segment, () => hasUnderstatedBatches(segment, budget)))) break;

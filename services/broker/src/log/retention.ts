@@ -24,6 +24,17 @@ export function showsAge(
   return maxTimestampMs >= 0 && maxTimestampMs <= nowMs + config['message.timestamp.after.max.ms'];
 }
 
+/** Live records reach a file within this time, even on a follower that lags. */
+const arrivalMsMax = 3_600_000;
+
+/**
+ * Whether the largest timestamp of a segment confirms the time of its last write. Otherwise the records were imported or
+ * copied later, or the clock of this host was wrong.
+ */
+export function showsArrival(maxTimestampMs: number, writtenMs: number): boolean {
+  return Math.abs(writtenMs - maxTimestampMs) <= arrivalMsMax;
+}
+
 /**
  * Whether the oldest segment of a log of `logBytes` bytes has exceeded `retention.ms` or `retention.bytes`. As in
  * Kafka, a segment is deleted by size only if the remaining log is at least as large as the limit.

@@ -54,6 +54,8 @@ export const supportedFeatures = {
   slow_brokers: 2,
   /** 1: reports its log end offsets again when one of its partitions has no leader. */
   current_log_ends: 1,
+  /** 1: lists the jobs of its share groups, and spares such jobs where nobody has set the retention. */
+  job_holds: 1,
 } as const satisfies FeatureLevels;
 
 export type Feature = keyof typeof supportedFeatures;

@@ -27,6 +27,7 @@ import type { EndGate } from '../replication/removal/end-gate.ts';
 import type { RemovalGate } from '../replication/removal/removal-gate.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import { lastOf, list, shown } from './conditions/condition-text.ts';
+import { heldRetention } from './conditions/held-retention.ts';
 import { replicaSurvey } from './conditions/replica-survey.ts';
 
 type BrokerConditionName = ConditionName<'broker'>;
@@ -117,6 +118,7 @@ export class BrokerHealth {
   watchGate(gate: RemovalGate): void {
     this.conditions.watch('truncation-refused', { trouble: () => refusedTruncations(gate.end) });
     this.conditions.watch('removal-withheld', { trouble: () => withheldRemovals(gate) });
+    this.conditions.watch('retention-held', heldRetention(gate));
   }
 
   watchCluster(membership: ClusterMembership, publisher: MetadataPublisher, controller: Controller): void {

@@ -384,13 +384,19 @@ export class SharePartition implements Watcher {
       this.#indexer = this.#excerpts = undefined;
     }
     // The holder of an expired suspect can receive the records of its other partitions again.
-    if (this.state?.advance(now, this.partition.confirmedStartOffset, this.#recordsIn))
+    if (this.state?.advance(now, this.partition.confirmedStartOffset, this.#recordsIn, this.#losesDeadJobs))
       this.#options.turnEnd.schedule(this.#wakeSubscribers);
     return this.state;
   }
 
   readonly #recordsIn = ({ firstOffset, lastOffset }: Span): number =>
     this.partition.deletions.recordsIn(firstOffset, lastOffset + 1);
+
+  /** Without a stated retention or a request, dead jobs are deleted only for lack of space. */
+  readonly #losesDeadJobs = (): boolean => {
+    const { log, deletions, confirmedStartOffset } = this.partition;
+    return log.config.isRetentionUnset === true && deletions.requestedEnd < confirmedStartOffset;
+  };
 
   readonly #wakeSubscribers = (): void => {
     for (const subscriber of [...this.#subscribers]) subscriber.takeTurn();

@@ -5,6 +5,7 @@ import type { BackupAdministration } from '../backup/administration.ts';
 import type { BackupStore } from '../backup-core/backup-store.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
+import type { ShareProgress } from '../groups/coordinator/share-progress.ts';
 import type { DataDisks } from '../log/directories/data-disks.ts';
 import type { LogMemory } from '../log/log-memory.ts';
 import type { MemoryBudget } from '../memory/budget.ts';
@@ -50,6 +51,7 @@ export interface BrokerContext extends CoordinatorAccess {
     publisher?: MetadataPublisher;
     backup?: { readonly admin: BackupAdministration; readonly upkeep: StoreUpkeep; store(): BackupStore | undefined };
     shares?: ShareLeader;
+    shareProgress?: ShareProgress;
     slowHosts?: { readonly isCutOff: boolean; readonly addedWaitMs: number };
     recall?: Recall;
     hasReadyPeer?: () => Promise<boolean>;

@@ -55,6 +55,7 @@ export function coordinateGroups(
     random,
     logger,
   });
+  context.late.shareProgress = coordinator.shareProgress;
   parts.started('groups', () => coordinator.close());
   const lookup = lookUpCoordinators(context, cluster, control, {
     name: offsetsTopic,

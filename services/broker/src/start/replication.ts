@@ -140,6 +140,7 @@ function openGate(
     image: () => publisher.image,
     self: () => membership.self,
     highWatermarkOf: ({ topicId, partition }) => late.replicas?.partitionById(topicId, partition)?.highWatermark,
+    listJobHolds: (request) => late.shareProgress?.listHolds(request),
     logger,
     onRefusalsChanged: () => turnEnd.schedule(report),
     onDamageChanged: () => reportDamaged(context, cluster, parts.logs),

@@ -143,7 +143,7 @@ export class StateLog<StateRecord> implements Watcher {
     }
     const producerId = header.isTransactional ? header.producerId : undefined;
     for (const { offset, key, value } of decodeRecords(bytes)) {
-      this.#replayRecord(key, value, { offset, producerId });
+      this.#replayRecord(key, value, { offset, producerId, timestampMs: header.maxTimestampMs });
       if (++this.#replayedCount % recordsPerStep === 0) yield;
     }
   }

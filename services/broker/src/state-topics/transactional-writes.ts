@@ -16,6 +16,8 @@ export interface Origin {
   readonly offset: number;
   /** The record belongs to the open transaction of this producer, and has no effect until its marker. */
   readonly producerId: number | undefined;
+  /** When a replayed record was written. Absent for the writes of this leader, which have just been replicated. */
+  readonly timestampMs?: number;
 }
 
 /** The end of a transaction in the log. */

@@ -1,6 +1,7 @@
 import { type LogConfig, logConfigDefinition } from '@naru/broker/validation';
 import { canonicalNumber } from '@naru/config';
 
+type Setting = Exclude<keyof LogConfig, 'isRetentionUnset'>;
 type Rule<T> = (before: T, after: T) => boolean;
 
 const limitOf = (value: number): number => (value < 0 ? Number.POSITIVE_INFINITY : value);
@@ -9,7 +10,7 @@ const disabled: Rule<boolean> = (before, after) => before && !after;
 const never = (): boolean => false;
 
 /** Which changes can remove records. The type requires a rule for every topic setting that has an effect. */
-export const lossRules: { readonly [Name in keyof LogConfig]-?: Rule<NonNullable<LogConfig[Name]>> } = {
+export const lossRules: { readonly [Name in Setting]-?: Rule<NonNullable<LogConfig[Name]>> } = {
   'retention.ms': lowered,
   'retention.bytes': lowered,
   'delete.retention.ms': lowered,
@@ -68,6 +69,6 @@ export function isSameValue(name: string, before: string, after: string): boolea
 
 /** `before` is the value in effect, which may be a default of the brokers. */
 export function canLoseRecords(name: string, before: string | undefined, after: string): boolean {
-  const rule = (lossRules[name as keyof LogConfig] ?? never) as Rule<unknown>;
+  const rule = (lossRules[name as Setting] ?? never) as Rule<unknown>;
   return rule !== never && (before === undefined || rule(parsed(name, before), parsed(name, after)));
 }

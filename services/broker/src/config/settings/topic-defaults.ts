@@ -121,11 +121,15 @@ export const topicDefaultSettings = {
 } as const satisfies Settings;
 
 /** The finer unit takes precedence, as in Kafka: milliseconds, then minutes, then hours. */
-export function topicDefaultsOf(parsed: ConfigValues<typeof topicDefaultSettings>): LogConfig {
+export function topicDefaultsOf(
+  parsed: ConfigValues<typeof topicDefaultSettings>,
+  given: ReadonlyMap<string, string>,
+): LogConfig {
   const hours = parsed['log.retention.hours'];
   const minutes = parsed['log.retention.minutes'];
   const retentionMs = minutes === undefined ? scaled(hours, hourMs) : scaled(minutes, minuteMs);
-  return logConfigDefinition.parse({
+  const isRetentionUnset = (parsed['log.retention.ms'] ?? minutes) === undefined && !given.has('log.retention.hours');
+  const config = logConfigDefinition.parse({
     'segment.bytes': parsed['log.segment.bytes'],
     'segment.ms': parsed['log.roll.ms'] ?? parsed['log.roll.hours'] * hourMs,
     'segment.index.bytes': parsed['log.index.size.max.bytes'],
@@ -149,6 +153,7 @@ export function topicDefaultsOf(parsed: ConfigValues<typeof topicDefaultSettings
     'min.insync.replicas': parsed['min.insync.replicas'],
     'unclean.leader.election.enable': parsed['unclean.leader.election.enable'],
   });
+  return { ...config, isRetentionUnset };
 }
 
 function scaled(value: number, unitMs: number): number {

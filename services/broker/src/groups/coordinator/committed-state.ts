@@ -34,6 +34,8 @@ export class CommittedState {
   readonly #streamsGroups = new Map<string, StreamsGroupState>();
   readonly #shareGroups = new Map<string, ShareGroupState>();
   readonly #offsets = new Map<string, Map<string, Map<number, OffsetCommitValue>>>();
+  readonly #membersChangedMs = new WeakMap<object, number>();
+  readonly #wallMs: () => number;
   /** Offsets of open transactions. */
   readonly undecided = new PendingTransactionalOffsets();
   readonly losses = new LossTable();
@@ -42,6 +44,10 @@ export class CommittedState {
   readonly footprint = new Footprint();
   /** Called after a record has taken effect. */
   onApplied: ((record: GroupRecord) => void) | undefined;
+
+  constructor(wallMs = (): number => 0) {
+    this.#wallMs = wallMs;
+  }
 
   /** Classic groups. */
   get classicGroups(): ReadonlyMap<string, GroupMetadataValue> {
@@ -90,6 +96,11 @@ export class CommittedState {
     }
   }
 
+  /** When the latest epoch of a group has begun. In a group without members, that is when the last one has left. */
+  membersChangedMs(state: ShareGroupState | ServerAssignedGroupState | StreamsGroupState): number {
+    return this.#membersChangedMs.get(state) ?? -1;
+  }
+
   /** Tombstones for all records of a group except its offsets. */
   tombstonesOf(group: string): readonly GroupRecord[] {
     if (this.#classicGroups.has(group)) return [{ kind: 'group', group, value: null }];
@@ -104,7 +115,11 @@ export class CommittedState {
     }
   }
 
-  apply(record: GroupRecord, { offset, producerId }: Origin = ofNoTransaction, isOfTransaction = false): void {
+  apply(
+    record: GroupRecord,
+    { offset, producerId, timestampMs }: Origin = ofNoTransaction,
+    isOfTransaction = false,
+  ): void {
     if (record.kind === 'offset') {
       if (producerId !== undefined) {
         this.undecided.add(producerId, record, offset);
@@ -114,7 +129,15 @@ export class CommittedState {
     }
     this.onApplying?.(record, isOfTransaction);
     this.#store(record);
+    const state = this.#stateWithEpoch(record);
+    if (state !== undefined) this.#membersChangedMs.set(state, timestampMs ?? this.#wallMs());
     this.onApplied?.(record);
+  }
+
+  #stateWithEpoch({ kind, group }: GroupRecord): object | undefined {
+    if (kind === 'share-group') return this.#shareGroups.get(group);
+    if (kind === 'consumer-group') return this.#serverAssignedGroups.get(group);
+    return kind === 'streams-group' ? this.#streamsGroups.get(group) : undefined;
   }
 
   #store(record: GroupRecord): void {

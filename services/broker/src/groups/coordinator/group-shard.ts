@@ -58,7 +58,7 @@ export class GroupShard {
   readonly partition: Partition;
   readonly leaderEpoch: number;
   /** The contents of the log up to the high watermark. */
-  readonly committed = new CommittedState();
+  readonly committed = new CommittedState(() => this.#options.clock.wallMs());
   readonly memory: MemberMemory;
   /** Classic groups. A group id is in at most one of these three maps. */
   readonly classicGroups = new Map<string, ClassicGroup>();

@@ -5,6 +5,7 @@ import { Alarm, groupBy, longWorkOf, type Steps } from '@naru/runtime';
 import { type TopicImage, topicById } from '../../metadata/metadata-image.ts';
 import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 import { awaitsDeadLetter } from '../records/share-group-records.ts';
+import { HoldList } from '../share/hold-list.ts';
 import {
   claimProgress,
   copyDeadJobs,
@@ -122,6 +123,26 @@ export class ShareProgress {
     });
     await Promise.all(calls);
     return described;
+  }
+
+  /** Serves ListJobHolds. A replaced coordinator could miss a group, so the response covers only confirmed shards. */
+  async listHolds(request: shareState.ListJobHoldsRequest): Promise<shareState.ListJobHoldsResponse> {
+    const { activeShards, leaders, publisher } = this.#options;
+    const topic = topicById(publisher.image, request.topicId);
+    if (topic === undefined) return { shards: [], holds: [] };
+    const list = new HoldList(topic);
+    function* walk({ committed }: GroupShard): Steps {
+      for (const [groupId, state] of committed.shareGroups) {
+        const isAbandoned = state.members.size === 0 && committed.membersChangedMs(state) < request.abandonedBeforeMs;
+        yield list.add(groupId, state, isAbandoned);
+      }
+    }
+    const covered = activeShards().map(async (shard) => {
+      if (!(await leaders.confirm(shard.partition))) return [];
+      await shard.work(walk(shard));
+      return shard.isActive ? [shard.partition.index] : [];
+    });
+    return { shards: (await Promise.all(covered)).flat(), holds: list.holds };
   }
 
   onActive(shard: GroupShard): void {

@@ -9,7 +9,7 @@ import type { GroupRecord } from '../records/group-record.ts';
 import type { LossRecord, LossValue } from '../records/loss-record.ts';
 import type { ShareValue } from '../records/share-group-records.ts';
 import type { StoredPartition } from '../share/group-state.ts';
-import { deadJobsOf, describeProgress } from '../share/progress.ts';
+import { deadJobsOf, firstJobsOf } from '../share/progress.ts';
 import { estimatedRecords, lostIn, noLoss, type OvertakenSpan, withHead, withLost, withReset } from './loss-rules.ts';
 import { keyOf, type Place } from './loss-table.ts';
 
@@ -88,11 +88,12 @@ export class ShardLosses {
     return load;
   }
 
-  /** Whether a share group has unfinished jobs below the recorded deletion. Only their leader can count them. */
+  /** Whether a share group has unfinished or dead jobs below the recorded deletion. Only their leader can count them. */
   hasDeletedJobs(place: Place): boolean {
     const stored = this.#progressOf(place);
-    const progress = stored && describeProgress(stored, undefined, 0);
-    return progress !== undefined && progress.startOffset < this.#deletedBelow(place);
+    if (!stored?.head) return false;
+    const { unfinished, dead } = firstJobsOf(stored, 0);
+    return Math.min(unfinished, dead) < this.#deletedBelow(place);
   }
 
   /** Notes the positions that the deletions have passed, and the loss records that have no position any more. */

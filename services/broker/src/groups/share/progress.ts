@@ -161,6 +161,18 @@ export function describeProgress(
   };
 }
 
+/** The offsets of the first unfinished job and of the first dead job from `fromOffset` on. The latter may be infinite. */
+export function firstJobsOf(stored: StoredPartition, fromOffset: number): { unfinished: number; dead: number } {
+  const pages = deadJobPagesOf(stored);
+  let unfinished = Math.min(stored.head?.nextOffset ?? 0, summarizePages(pages, 'requeued', fromOffset).firstOffset);
+  for (const ranges of stored.slots.values()) {
+    for (const { firstOffset, lastOffset } of ranges) {
+      if (lastOffset >= fromOffset) unfinished = Math.min(unfinished, firstOffset);
+    }
+  }
+  return { unfinished: Math.max(unfinished, fromOffset), dead: summarizePages(pages, 'dead', fromOffset).firstOffset };
+}
+
 /** The retried jobs that are in no slot yet. They are a part of the lag. */
 export function requeuedCountOf(stored: StoredPartition): number {
   return summarizePages(deadJobPagesOf(stored), 'requeued').count;

@@ -22,6 +22,7 @@ export class SpaceUpkeep {
   readonly #logs: LogManager;
   readonly #options: SpaceUpkeepOptions;
   #wasUrgent = false;
+  #wasShort = false;
   #idleMs = intervalMs;
   #running: Promise<void> | undefined;
 
@@ -43,7 +44,9 @@ export class SpaceUpkeep {
     if (isFull) for (const remove of budget.delayedRemovals) remove();
     const directory = directories.at(this.#disk.directory);
     if (this.#running !== undefined || directory === undefined) return;
-    const isUrgent = isFull || this.#options.isAnyDiskImpaired();
+    // Jobs that retention gives up for space should go before producers are refused.
+    const isUrgent = isFull || this.#options.isAnyDiskImpaired() || (budget.isShort && !this.#wasShort);
+    this.#wasShort = budget.isShort;
     this.#idleMs += tickMs;
     if (this.#idleMs < intervalMs && isUrgent === this.#wasUrgent) return;
     this.#wasUrgent = isUrgent;

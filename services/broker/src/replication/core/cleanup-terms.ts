@@ -24,6 +24,8 @@ export interface CleanupTerms {
   readonly cleanupPolicy: readonly string[];
   readonly retentionMs: number;
   readonly retentionBytes: number;
+  /** See `LogConfig`. A retention that nobody has set deletes less than a stated one of the same length. */
+  readonly isRetentionUnset?: boolean | undefined;
 }
 
 /**
@@ -44,11 +46,16 @@ export function agreedTerms(
   // A topic with a limit of its own, and without a policy, is meant to be deleted unless a witness objects.
   const hasOwnLimit = isCommitted('retention.ms') || isCommitted('retention.bytes');
   const isImplied = (policy: string): boolean => policy === 'delete' && hasOwnLimit && witnesses.length === 0;
+  const retentionMs = limit('retentionMs', 'retention.ms');
+  const isStated = (witness: CleanupTerms): boolean =>
+    !witness.isRetentionUnset && witness.retentionMs >= 0 && witness.retentionMs <= retentionMs;
+  const isUnconfirmed = retentionMs >= 0 && !isCommitted('retention.ms') && !witnesses.some(isStated);
   return {
     cleanupPolicy: own.cleanupPolicy.filter(
       (each) => isCommitted('cleanup.policy') || isShared(each) || isImplied(each),
     ),
-    retentionMs: limit('retentionMs', 'retention.ms'),
+    retentionMs,
     retentionBytes: limit('retentionBytes', 'retention.bytes'),
+    ...((own.isRetentionUnset || isUnconfirmed) && { isRetentionUnset: true }),
   };
 }

@@ -55,7 +55,7 @@ const jitterMs = 1_000;
 
 export function termsOf(config: LogConfig): CleanupTerms {
   const { 'cleanup.policy': cleanupPolicy, 'retention.ms': retentionMs, 'retention.bytes': retentionBytes } = config;
-  return { cleanupPolicy, retentionMs, retentionBytes };
+  return { cleanupPolicy, retentionMs, retentionBytes, isRetentionUnset: config.isRetentionUnset };
 }
 
 /**

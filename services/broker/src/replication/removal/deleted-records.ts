@@ -28,6 +28,8 @@ const missesMax = 64;
  * offsets. An offset about which nothing is known counts as a record.
  */
 export class DeletedRecords {
+  /** A client has asked for the deletion of the records below this offset. */
+  requestedEnd = 0;
   /** Ascending spans of transaction markers, aborted records and compacted records. */
   #gaps: readonly Span[] = [];
   /** The deleted offsets that consumers have asked for. */

@@ -1,42 +1,53 @@
-import { peerMethods, type replication } from '@naru/rpc';
+import { peerMethods, type replication, type shareState } from '@naru/rpc';
 import type { Manifest } from '../../backup-core/manifest.ts';
+import { awaitsResume } from '../../backup-core/ownership.ts';
 import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
+import { budgetOf } from '../../log/directories/space-budget.ts';
 import type { LogConfig } from '../../log/log-config.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import { supports } from '../../metadata/features.ts';
+import { brokersWithout, supports } from '../../metadata/features.ts';
 import { hostsOf } from '../../metadata/hosts.ts';
 import { visibleStart } from '../../metadata/log-start.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
 import { minIsrFor } from '../../metadata/partition-state.ts';
 import { agreedTerms, type CleanupTerms, skewMsMax } from '../core/cleanup-terms.ts';
 import { unlessUnreachable } from '../tiering/saved-logs.ts';
-import { expiredRemoteEnd } from '../tiering/tiering-rules.ts';
+import { expiredRemoteEnd, lossyEpochOf } from '../tiering/tiering-rules.ts';
 import { remoteRecordsOf } from '../tiering/understated-objects.ts';
 import { termsOf, witnessTimeoutMs } from './cleanup-witnesses.ts';
 import type { GateContext, GateOptions } from './gate-context.ts';
+import { JobHolds } from './job-holds.ts';
 
 export interface Expired {
   /** The records below this offset may be deleted. */
   readonly end: number;
   /** Why records stay that this host alone would delete. */
   readonly dispute?: string | undefined;
+  /** The jobs for which expired records stay, the earliest first. */
+  readonly holds?: readonly shareState.JobHold[];
 }
+
+/** The end of the expired records. See `LogReader.expiredEnd`. */
+type EndAt = (atMs: number, config: LogConfig, fileTimesEnd?: number) => Promise<number>;
 
 const unconfirmedTerms =
   'no other host confirms that they have expired; check the clock and the retention settings of this broker, and that another broker runs';
 const unconfirmedAge =
-  'they have no usable timestamps, and no replica on another host confirms the age of their file; without one, they stay for another retention.ms';
+  'their timestamps do not show when they arrived, and no replica on another host confirms the age of their file; without one, they stay for another retention.ms';
+const notResumed = "the cluster was restored, and expires nothing before 'naru backup resume', 'move' or 'disable'";
 
 /** Decides which records are old. The time, the settings and the age of a file each need a second host. */
 export class Expiry {
   readonly #context: GateContext;
   readonly #options: GateOptions;
+  readonly #holds: JobHolds;
   /** Records that were committed at a monotonic time, and are therefore at least as old as that. */
   readonly #observed = new WeakMap<PartitionLog, { end: number; atMs: number; truncationsCount: number }>();
 
   constructor(context: GateContext) {
     this.#context = context;
     this.#options = context.options;
+    this.#holds = new JobHolds(context);
   }
 
   compactionOf(log: PartitionLog): CompactionPermit | undefined {
@@ -60,9 +71,48 @@ export class Expiry {
 
   /** Remote records expire first, and only according to `manifest`. */
   async expiredOf(log: PartitionLog, manifest?: Manifest): Promise<Expired> {
-    const { witnesses, highWatermarkOf, saved } = this.#options;
-    const remoteRecords = manifest && remoteRecordsOf(saved, manifest);
-    const endAt = async (atMs: number, config: LogConfig, fileTimesEnd?: number): Promise<number> => {
+    const { witnesses, image } = this.#options;
+    const endAt = this.#endsOf(log, manifest);
+    const ownMs = Math.max(witnesses.clock.host.wallMs(), witnesses.clock.wallMs());
+    const ownEnd = await endAt(ownMs, log.config);
+    if (ownEnd <= this.startOf(log)) return { end: 0 };
+    if (awaitsResume(image().backup, image().clusterId) && !(await this.#holds.isShortOfSpace(log)))
+      return { end: 0, dispute: notResumed };
+
+    await witnesses.refresh();
+    const terms = this.#termsOf(log);
+    const { nowMs = ownMs, cleanupPolicy, retentionBytes, isRetentionUnset = false } = terms;
+    const retentionMs = terms.nowMs === undefined ? -1 : terms.retentionMs;
+    if (!cleanupPolicy.includes('delete')) return { end: 0, dispute: unconfirmedTerms };
+    const config = { ...log.config, 'retention.ms': retentionMs, 'retention.bytes': retentionBytes, isRetentionUnset };
+    const areSame =
+      retentionMs === log.config['retention.ms'] &&
+      retentionBytes === log.config['retention.bytes'] &&
+      isRetentionUnset === (log.config.isRetentionUnset ?? false);
+    const agreedEnd = await endAt(nowMs, config);
+    let dispute = agreedEnd < ownEnd && !(areSame && ownMs - nowMs < skewMsMax) ? unconfirmedTerms : undefined;
+
+    const { truncationsCount } = log;
+    let end = await endAt(nowMs, config, 0);
+    if (end < agreedEnd) {
+      const witnessedEnd = await this.#witnessedEnd(log, nowMs, retentionMs);
+      end = await endAt(nowMs, config, Math.max(witnessedEnd, this.#observedEnd(log, retentionMs)));
+      if (end < agreedEnd) dispute = unconfirmedAge;
+    }
+    if (!isRetentionUnset) return { end, dispute };
+
+    // Only a user sets `retention.bytes`, so it waits for no job.
+    const unheldEnd = Math.max(this.#decidedEnd(log), await endAt(nowMs, { ...config, 'retention.ms': -1 }));
+    if (end <= Math.max(unheldEnd, this.startOf(log))) return { end, dispute };
+    const { end: heldFrom, holds, doubt } = await this.#holds.limit(log, end, { nowMs, retentionMs });
+    if (log.truncationsCount !== truncationsCount) return { end: 0 };
+    return { end: Math.max(unheldEnd, heldFrom), dispute: doubt ?? dispute, holds };
+  }
+
+  #endsOf(log: PartitionLog, manifest: Manifest | undefined): EndAt {
+    const { highWatermarkOf, saved, image } = this.#options;
+    const remoteRecords = manifest && { ...remoteRecordsOf(saved, manifest), ownedSinceMs: image().backup?.enabledMs };
+    const endAt: EndAt = async (atMs, config, fileTimesEnd) => {
       const start = this.startOf(log);
       const remote = remoteRecords && expiredRemoteEnd(remoteRecords, start, log, config, atMs);
       const remoteEnd = remote === undefined ? start : ((await remote.catch(unlessUnreachable)) ?? start);
@@ -73,28 +123,23 @@ export class Expiry {
       const upTo = this.#isUnderMinIsr(log) ? log.logEndOffset : highWatermark;
       return Math.min(highWatermark, await log.lifecycle.expiredEnd(atMs, upTo, config, fileTimesEnd));
     };
-    const ownMs = Math.max(witnesses.clock.host.wallMs(), witnesses.clock.wallMs());
-    const ownEnd = await endAt(ownMs, log.config);
-    if (ownEnd <= this.startOf(log)) return { end: 0 };
+    return async (atMs, config, fileTimesEnd) => {
+      const end = await endAt(atMs, config, fileTimesEnd);
+      const decidedEnd = config.isRetentionUnset ? this.#decidedEnd(log) : 0;
+      if (decidedEnd <= Math.max(end, this.startOf(log))) return end;
+      // The files of a new replica are younger than the arrival of their records on this cluster.
+      const endByRecords = await endAt(atMs, { ...config, isRetentionUnset: false }, fileTimesEnd);
+      return Math.max(end, Math.min(decidedEnd, endByRecords));
+    };
+  }
 
-    await witnesses.refresh();
-    const terms = this.#termsOf(log);
-    const { nowMs = ownMs, cleanupPolicy, retentionBytes } = terms;
-    const retentionMs = terms.nowMs === undefined ? -1 : terms.retentionMs;
-    if (!cleanupPolicy.includes('delete')) return { end: 0, dispute: unconfirmedTerms };
-    const config = { ...log.config, 'retention.ms': retentionMs, 'retention.bytes': retentionBytes };
-    const areSame = retentionMs === log.config['retention.ms'] && retentionBytes === log.config['retention.bytes'];
-    const agreedEnd = await endAt(nowMs, config);
-    const dispute = agreedEnd < ownEnd && !(areSame && ownMs - nowMs < skewMsMax) ? unconfirmedTerms : undefined;
-
-    const endByRecords = await endAt(nowMs, config, 0);
-    if (endByRecords >= agreedEnd) return { end: endByRecords, dispute };
-    const confirmedEnd = Math.max(
-      await this.#witnessedEnd(log, nowMs, retentionMs),
-      this.#observedEnd(log, retentionMs),
-    );
-    const end = await endAt(nowMs, config, confirmedEnd);
-    return { end, dispute: end < agreedEnd ? unconfirmedAge : dispute };
+  /** The end of the records whose arrival and jobs another replica has already considered, and that it has deleted. */
+  #decidedEnd(log: PartitionLog): number {
+    const { brokers } = this.#options.image();
+    const { replicas = [], state } = this.#context.partitionOf(log) ?? {};
+    const hasOlderReplica = brokersWithout(brokers, 'job_holds').some((id) => replicas.includes(id));
+    // After a loss, new records can have offsets below the recorded start.
+    return hasOlderReplica || lossyEpochOf(state) >= 0 ? 0 : this.#context.recordedStart(log).retained;
   }
 
   #isUnderMinIsr(log: PartitionLog): boolean {
@@ -152,5 +197,6 @@ export async function describeExpired(
   if (replica === undefined) return { endOffset: 0 };
   const { log, highWatermark } = replica;
   const config = { ...log.config, 'retention.ms': retentionMs, 'retention.bytes': -1 };
-  return { endOffset: await log.lifecycle.expiredEnd(nowMs, highWatermark, config) };
+  const isShortOfSpace = budgetOf(log.disk, log.directory)?.isShort;
+  return { endOffset: await log.lifecycle.expiredEnd(nowMs, highWatermark, config), isShortOfSpace };
 }

@@ -1,4 +1,5 @@
 import type { Logger } from '@naru/observability';
+import type { shareState } from '@naru/rpc';
 import type { Runtime } from '@naru/runtime';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { LogName } from '../../log/log-manager-options.ts';
@@ -27,6 +28,10 @@ export interface GateOptions {
   readonly peers: Pick<PeerChannels, 'call'>;
   readonly witnesses: CleanupWitnesses;
   readonly saved: SavedLogs;
+  /** Serves `ListJobHolds` on this broker. Undefined until its group coordinator exists. */
+  readonly listJobHolds: (
+    request: shareState.ListJobHoldsRequest,
+  ) => Promise<shareState.ListJobHoldsResponse> | undefined;
   readonly logger: Logger;
   /** Called when the refused truncations or the damaged logs have changed. */
   readonly onRefusalsChanged: () => void;
@@ -47,6 +52,7 @@ export class GateContext {
   /** For the removals that are logged in another way, or that find no records. */
   readonly permit = {} as RemovalPermit;
   readonly withheld = new Map<PartitionLog, WithheldRemoval>();
+  readonly held = new Map<PartitionLog, readonly shareState.JobHold[]>();
 
   constructor(options: GateOptions) {
     this.options = options;

@@ -1,3 +1,4 @@
+import type { shareState } from '@naru/rpc';
 import { assert } from '@naru/runtime';
 import type { LogName } from '../../log/log-manager-options.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
@@ -35,6 +36,13 @@ export class RemovalGate {
     const { withheld } = this.#context;
     for (const log of withheld.keys()) if (log.state.kind === 'closed') withheld.delete(log);
     return withheld;
+  }
+
+  /** The jobs for which the partitions that this broker leads keep expired records. */
+  get held(): (readonly [LogName, readonly shareState.JobHold[]])[] {
+    const { held, options } = this.#context;
+    for (const log of held.keys()) if (log.state.kind === 'closed') held.delete(log);
+    return [...held].filter(([log]) => this.#context.partitionOf(log)?.state?.leader === options.brokerId);
   }
 
   metadataChanged(): void {

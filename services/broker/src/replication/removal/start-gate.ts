@@ -110,7 +110,7 @@ export class StartGate implements CleanupGate {
     const state = this.#stateOf(log);
     const surveyedMs = state.deleted?.surveyedMs ?? 0;
     if (this.#options.runtime.clock.monotonicMs() - surveyedMs > rememberedMs) state.deleted = undefined;
-    const { withheld } = this.#context;
+    const { withheld, held } = this.#context;
     const highWatermark = this.#options.highWatermarkOf(log);
     if (highWatermark === undefined) return;
     if (state.isExpiring) {
@@ -118,7 +118,9 @@ export class StartGate implements CleanupGate {
         withheld.set(log, { reason: 'retention waits for the coordinators, which must record the deletion' });
       return;
     }
-    const { end, dispute } = await this.#expiry.expiredOf(log, manifest);
+    const { end, dispute, holds = [] } = await this.#expiry.expiredOf(log, manifest);
+    if (holds.length > 0) held.set(log, holds);
+    else held.delete(log);
     if (dispute !== undefined) withheld.set(log, { reason: dispute });
     else if (withheld.get(log)?.retry === undefined) withheld.delete(log);
     if (end <= this.#expiry.startOf(log)) return this.#completeRecord(log);
@@ -147,6 +149,7 @@ export class StartGate implements CleanupGate {
     const needsRecord = context.areRemovalsRecorded && context.partitionOf(log)?.replicas.length !== 1;
     const isRecorded = !(needsRecord || this.#isTiered(log)) || (await recording);
     if (context.partitionOf(log)?.state?.leader === this.#options.brokerId) await this.#survey(log, offset);
+    if (reason === 'a request') this.deletionsOf(log).requestedEnd = Math.max(offset, log.logStartOffset);
     const delay = this.delay.wait(log, offset, { isUrgent: reason === 'a request' });
     if (delay !== undefined) await delay;
     if (log.truncationsCount !== truncationsCount || log.lifecycle.isTruncating) return false;

@@ -97,6 +97,8 @@ export function bytesBetween(
 export interface RemoteRecords {
   readonly pages: PageSource;
   readonly manifest: Manifest;
+  /** When this cluster began to use the store. The objects of a restored cluster have not arrived earlier. */
+  readonly ownedSinceMs?: number | undefined;
   /** Whether there is an understated batch near the offset. Undefined if the download fails. */
   readonly isUnderstatedAt?: (offset: number) => Promise<boolean | undefined>;
 }
@@ -106,7 +108,7 @@ const recentShare = 0.01;
 
 /** Applies the total retention to the records from `from` to the local start. Objects expire like segments. */
 export async function expiredRemoteEnd(
-  { pages, manifest, isUnderstatedAt }: RemoteRecords,
+  { pages, manifest, ownedSinceMs = 0, isUnderstatedAt }: RemoteRecords,
   from: number,
   { logStartOffset: to, sizeBytes: localBytes }: LocalLog,
   config: LogConfig,
@@ -132,7 +134,8 @@ export async function expiredRemoteEnd(
     const sizeBytes = bytesBetween(entry, from, to);
     const ownMs = showsAge(maxTimestampMs, config, nowMs) ? maxTimestampMs : savedMs;
     // A page expires unread only if all its objects do, whichever of their times counts.
-    const newestMs = isPage(entry) ? Math.max(maxTimestampMs, savedMs) : ownMs;
+    const recordsMs = isPage(entry) ? Math.max(maxTimestampMs, savedMs) : ownMs;
+    const newestMs = config.isRetentionUnset ? Math.max(recordsMs, savedMs, ownedSinceMs) : recordsMs;
     if (!isExpired({ sizeBytes, newestMs }, totalBytes, config, nowMs)) return true;
     // The headers of understated batches do not show their age, so the upload must be old enough too.
     const isRecent = !isExpired({ sizeBytes, newestMs: savedMs }, totalBytes, config, nowMs);

@@ -435,10 +435,15 @@ export class ShareState {
   }
 
   /**
-   * Ends the delays and locks that are due, and drops deleted records, which `recordsIn` counts. Returns whether a lock
-   * has expired.
+   * Ends the delays and locks that are due, and drops deleted records, which `recordsIn` counts. `losesDeadJobs` tells
+   * whether the dead jobs among them count as lost too. Returns whether a lock has expired.
    */
-  advance(now: Now, logStartOffset: number, recordsIn: (deleted: Span) => number = sizeOf): boolean {
+  advance(
+    now: Now,
+    logStartOffset: number,
+    recordsIn: (deleted: Span) => number = sizeOf,
+    losesDeadJobs = (): boolean => false,
+  ): boolean {
     const { acquired, delayed } = this.#lists;
     const hasExpired = acquired.firstTimeMs <= now.monotonicMs;
     this.#wallMs = now.wallMs;
@@ -450,7 +455,9 @@ export class ShareState {
     while (delayed.firstTimeMs <= now.wallMs) {
       this.#apply('endDelay', delayed.first as Range, (range) => unlocked({ ...range, dueMs: 0 }, this.#rules));
     }
+    const { dead } = this.deadJobs.counts;
     let lost = this.deadJobs.expire(logStartOffset);
+    if (this.deadJobs.counts.dead < dead && losesDeadJobs()) lost += dead - this.deadJobs.counts.dead;
     if (this.startOffset < logStartOffset) {
       const nextOffset = this.#nextOffset;
       for (const span of this.#finish({ firstOffset: 0, lastOffset: logStartOffset - 1 })) {

@@ -45,6 +45,8 @@ import {
   AppendDeadLettersResponse,
   DescribeSharePartitionsRequest,
   DescribeSharePartitionsResponse,
+  ListJobHoldsRequest,
+  ListJobHoldsResponse,
   LoadShareStateRequest,
   LoadShareStateResponse,
   WriteShareStateRequest,
@@ -145,7 +147,11 @@ export interface DescribeCleanupResponse {
   retentionMs: number;
   retentionBytes: number;
   /** The broker's host.id. Absent before release 0.5.0. */
-  hostId?: string | undefined;
+  hostId?:
+    | string
+    | undefined;
+  /** No setting of the broker states `retention_ms`. Absent before release 0.10.0. */
+  isRetentionUnset?: boolean | undefined;
 }
 
 export interface DescribeExpiredRequest {
@@ -158,6 +164,8 @@ export interface DescribeExpiredRequest {
 export interface DescribeExpiredResponse {
   /** 0 if the broker has no usable replica. */
   endOffset: number;
+  /** The disk of the replica is about to fill. Absent before release 0.10.0. */
+  isShortOfSpace?: boolean | undefined;
 }
 
 export interface ReadRangeRequest {
@@ -892,7 +900,14 @@ export const DescribeCleanupRequest: MessageFns<DescribeCleanupRequest> = {
 };
 
 function createBaseDescribeCleanupResponse(): DescribeCleanupResponse {
-  return { wallMs: 0, cleanupPolicy: [], retentionMs: 0, retentionBytes: 0, hostId: undefined };
+  return {
+    wallMs: 0,
+    cleanupPolicy: [],
+    retentionMs: 0,
+    retentionBytes: 0,
+    hostId: undefined,
+    isRetentionUnset: undefined,
+  };
 }
 
 export const DescribeCleanupResponse: MessageFns<DescribeCleanupResponse> = {
@@ -911,6 +926,9 @@ export const DescribeCleanupResponse: MessageFns<DescribeCleanupResponse> = {
     }
     if (message.hostId !== undefined) {
       writer.uint32(42).string(message.hostId);
+    }
+    if (message.isRetentionUnset !== undefined) {
+      writer.uint32(48).bool(message.isRetentionUnset);
     }
     return writer;
   },
@@ -966,6 +984,14 @@ export const DescribeCleanupResponse: MessageFns<DescribeCleanupResponse> = {
             }
 
             message.hostId = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.isRetentionUnset = reader.bool();
             continue;
           }
         }
@@ -1061,13 +1087,16 @@ export const DescribeExpiredRequest: MessageFns<DescribeExpiredRequest> = {
 };
 
 function createBaseDescribeExpiredResponse(): DescribeExpiredResponse {
-  return { endOffset: 0 };
+  return { endOffset: 0, isShortOfSpace: undefined };
 }
 
 export const DescribeExpiredResponse: MessageFns<DescribeExpiredResponse> = {
   encode(message: DescribeExpiredResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.endOffset !== 0) {
       writer.uint32(8).int64(message.endOffset);
+    }
+    if (message.isShortOfSpace !== undefined) {
+      writer.uint32(16).bool(message.isShortOfSpace);
     }
     return writer;
   },
@@ -1091,6 +1120,14 @@ export const DescribeExpiredResponse: MessageFns<DescribeExpiredResponse> = {
             }
 
             message.endOffset = longToNumber(reader.int64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isShortOfSpace = reader.bool();
             continue;
           }
         }
@@ -3055,6 +3092,15 @@ export const PeerDefinition = {
       requestType: DescribeSharePartitionsRequest as typeof DescribeSharePartitionsRequest,
       requestStream: false,
       responseType: DescribeSharePartitionsResponse as typeof DescribeSharePartitionsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** A replica asks a group coordinator for the jobs that retention must spare. It needs the feature `job_holds`. */
+    listJobHolds: {
+      name: "ListJobHolds",
+      requestType: ListJobHoldsRequest as typeof ListJobHoldsRequest,
+      requestStream: false,
+      responseType: ListJobHoldsResponse as typeof ListJobHoldsResponse,
       responseStream: false,
       options: {},
     },
