@@ -402,7 +402,7 @@ groups:
           summary: "Group {{ $labels.consumergroup }} has discarded {{ $value }} jobs of {{ $labels.topic }}"
           description: >-
             Jobs were rejected or have reached their delivery limit, and have no dead letter. Retry them with
-            naru dead-jobs before retention deletes them.
+            naru dead-jobs while their records are retained.
           runbook: docs/operations/alerts.md#narujobsdiscarded
 
   - name: naru-connect

@@ -443,6 +443,13 @@ const catalog = {
       'Produce the records again if they are needed, and repair the consumers or raise the retention. Then run `naru losses --group GROUP --clear`. See docs/operations/losses.md.',
     alerts: ['NaruRecordsLost'],
   },
+  'idle-groups-removed': {
+    of: ['broker'],
+    severity: 'warning',
+    why: 'In the last 24 hours, the broker has removed the offsets of its longest idle groups, because idle groups exceeded their share of its memory.',
+    remedy:
+      "Reset the offsets of a group that is still needed to those in the broker's log. Delete unused groups with `naru consumer-groups --delete`, avoid random group ids, or set `offsets.retention.minutes`.",
+  },
   'scheduled-overdue': {
     of: ['broker'],
     severity: 'warning',

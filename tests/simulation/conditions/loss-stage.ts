@@ -16,12 +16,13 @@ export class LossStage {
     this.admin = this.client.admin();
   }
 
-  static async start(brokers = 1, seed = 1): Promise<LossStage> {
+  static async start(brokers = 1, seed = 1, settings = {}): Promise<LossStage> {
     const brokerConfig = {
       'offsets.topic.num.partitions': 1,
       'transaction.state.log.num.partitions': 1,
       'log.retention.check.interval.ms': 1_000,
       'log.cleaner.backoff.ms': 1_000,
+      ...settings,
     };
     const cluster = await SimulatedCluster.start({ seed, brokers, coordinators: 1, brokerConfig });
     await cluster.createTopic(place.topic, 1, brokers);

@@ -7,8 +7,8 @@ const nobody = { memberId: '', instanceId: '', generation: -1 };
 const upTo = (length: number): number[] => Array.from({ length }, (_, i) => i);
 
 /** Each partition has ten records, and each group has committed offset 1 in all of them. */
-async function abandoned(groups: number, partitions: number, brokers = 1) {
-  const stage = await LossStage.start(brokers);
+async function abandoned(groups: number, partitions: number, brokers = 1, settings = {}) {
+  const stage = await LossStage.start(brokers, 1, settings);
   const { cluster, client, admin } = stage;
   await cluster.createTopic(topic, partitions, 1);
   const places = upTo(partitions).map((partition) => ({ topic, partition }));
@@ -125,7 +125,7 @@ test('the next coordinator completes the removal of offsets in a deleted topic',
 });
 
 test('groups that expire together are removed in portions', async () => {
-  const { cluster, shard } = await abandoned(150, 4);
+  const { cluster, shard } = await abandoned(150, 4, 1, { 'offsets.retention.minutes': 10_080 });
   for (const name of ['b1', 'c1']) cluster.node(name).setWallOffset(8 * 24 * 3_600_000);
   let pendingMax = 0;
   await cluster.sim.runUntil(() => {
@@ -133,6 +133,26 @@ test('groups that expire together are removed in portions', async () => {
     return !shard().committed.has('g149');
   }, 1_300_000);
   expect([pendingMax, ...shard().committed.groupsWithOffsets]).toEqual([200]);
+});
+
+test('offsets last as long as their topic, until the idle groups exceed a tenth of the memory', async () => {
+  const settings = { 'memory.budget.bytes': 4_000_000, 'offsets.retention.check.interval.ms': 1_000 };
+  const { stage, cluster, admin, shard } = await abandoned(1, 1, 1, settings);
+  const atDay = async (day: number): Promise<number> => {
+    for (const name of ['b1', 'c1']) cluster.node(name).setWallOffset(day * 86_400_000);
+    await cluster.sim.runFor(5_000);
+    return [...shard().committed.groupsWithOffsets].length;
+  };
+  expect(await atDay(365)).toBe(1);
+  // Each takes 4.7 kB, so 85 of them fit.
+  const offsets = [{ topic, partition: 0, offset: 1n, metadata: 'x'.repeat(4_000) }];
+  for (const i of upTo(100)) await stage.run(admin.alterGroupOffsets(`t${i}`, offsets).orThrow());
+  expect([await atDay(371), await stage.reported('idle-groups-removed')]).toEqual([101, []]);
+  expect([await atDay(373), shard().committed.has('t14'), shard().committed.has('t15')]).toEqual([85, false, true]);
+  expect(await stage.reported('idle-groups-removed')).toContainEqual(
+    expect.stringMatching(/^group g0, idle.* in wide/),
+  );
+  expect(await atDay(1_000)).toBe(85);
 });
 
 test('requests for many groups have a result for each', async () => {

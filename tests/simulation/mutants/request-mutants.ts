@@ -75,8 +75,8 @@ export const requestMutants: readonly Mutant[] = [
   {
     name: 'expire-by-an-understated-header',
     file: 'services/broker/src/log/log-reader.ts',
-    line: 'if (isTold && segment.hasUnderstatedBatches !== false) {',
-    wrong: 'if (false) {',
+    line: '} else if (isTold && segment.hasUnderstatedBatches !== false) {',
+    wrong: '} else if (false) {',
     guard: 'row 110',
     test: 'services/broker/src/log/timestamp-search.test.ts',
   },

@@ -9,10 +9,3 @@ resources:
 patches:
   - path: coordinator.yaml
   - path: broker.yaml
-  # Later arguments take precedence over earlier ones and over broker.properties.
-  - target:
-      kind: StatefulSet
-      name: naru-broker
-    patch: |
-      - {op: add, path: /spec/template/spec/containers/0/args/-, value: --override}
-      - {op: add, path: /spec/template/spec/containers/0/args/-, value: log.retention.hours=24}

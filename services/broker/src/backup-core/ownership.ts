@@ -11,11 +11,6 @@ export function suspensionOf(state: BackupState, { clusterId, generation }: Owne
   return state.clusterId === clusterId && state.generation === generation ? state.suspension : restoredCluster;
 }
 
-/** Whether the cluster was restored from this backup, and has not yet resumed, moved or disabled it. */
-export function awaitsResume(state: BackupState | undefined, clusterId: string | undefined): boolean {
-  return state?.isEnabled === true && state.clusterId !== clusterId;
-}
-
 /** Whether a cluster may put and delete objects, for work that it has planned in the state `since`. */
 export function mayWrite(state: BackupState, cluster: Owner, since = state): boolean {
   return state.isEnabled && isSameTerm(state, since) && suspensionOf(state, cluster) === undefined;

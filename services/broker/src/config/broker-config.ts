@@ -149,6 +149,11 @@ function givenFactors(settings: ConfigInput): Pick<BrokerConfig, 'isOffsetsFacto
   };
 }
 
+function statedSettings(parsed: Parsed, input: ConfigInput): Pick<BrokerConfig, 'givenSettings' | 'topicDefaults'> {
+  const given = givenSettings(brokerConfigDefinition, input);
+  return { givenSettings: given, topicDefaults: topicDefaultsOf(parsed, given) };
+}
+
 /** `jaas` is the file that `KAFKA_OPTS` names. Throws one `ConfigError` that names all problems. */
 export function parseBrokerConfig(
   input: ConfigInput,
@@ -188,7 +193,6 @@ export function parseBrokerConfig(
   const access = problems.attempt(() => accessOf(parsed));
   const dataDirectories = problems.attempt(() => dataDirectoriesOf(parsed['log.dirs'])) ?? [];
   problems.throwIfAny();
-  const given = givenSettings(brokerConfigDefinition, forms.settings);
   return {
     ...parsed,
     'broker.id': id as number,
@@ -202,8 +206,7 @@ export function parseBrokerConfig(
     listenerLimits,
     connectionsPerAddress: perAddress as ReadonlyMap<string, number>,
     access,
-    givenSettings: given,
-    topicDefaults: topicDefaultsOf(parsed, given),
+    ...statedSettings(parsed, forms.settings),
     ...givenFactors(settings),
     ownCoordinator: service?.ownCoordinator,
     remarks: [

@@ -198,8 +198,8 @@ export const logConfigDefinition = defineConfig({ ...logSettings, ...unusedTopic
 
 export type LogConfig = ConfigValues<typeof logSettings> & {
   /**
-   * Neither the topic nor the broker states `retention.ms`. It then also counts from the arrival of a record, and spares
-   * the jobs of share groups.
+   * Neither the topic nor the broker states `retention.ms`. It then also counts from the arrival of a record, and
+   * spares the jobs of share groups.
    */
   readonly isRetentionUnset?: boolean;
 };

@@ -28,8 +28,8 @@ export function showsAge(
 const arrivalMsMax = 3_600_000;
 
 /**
- * Whether the largest timestamp of a segment confirms the time of its last write. Otherwise the records were imported or
- * copied later, or the clock of this host was wrong.
+ * Whether the largest timestamp of a segment confirms the time of its last write. Otherwise the records were imported
+ * or copied later, or the clock of this host was wrong.
  */
 export function showsArrival(maxTimestampMs: number, writtenMs: number): boolean {
   return Math.abs(writtenMs - maxTimestampMs) <= arrivalMsMax;

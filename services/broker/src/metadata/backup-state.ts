@@ -99,6 +99,11 @@ export function keysToReplace(
     );
 }
 
+/** Whether the cluster was restored from this backup, and has not yet resumed, moved or disabled it. */
+export function awaitsResume(state: BackupState | undefined, clusterId: string | undefined): boolean {
+  return state?.isEnabled === true && state.clusterId !== clusterId;
+}
+
 export function isExcluded({ excluded }: Pick<BackupState, 'excluded'>, topic: string): boolean {
   return excluded.some((entry) => (entry.endsWith('*') ? topic.startsWith(entry.slice(0, -1)) : topic === entry));
 }

@@ -9,6 +9,7 @@ import { offsetsTopic } from '../groups/coordinator/offsets-topic.ts';
 import { countDeleted } from '../groups/losses/loss-monitor.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { oversizedGroups } from '../observability/conditions/oversized-groups.ts';
+import { removedGroups } from '../observability/conditions/removed-groups.ts';
 import { serverAssignedGroupTimes, shareSettingsReader, streamsSettingsOf } from '../requests/admin/group-configs.ts';
 import type { GroupDependencies } from '../requests/groups/group-dependencies.ts';
 import type { BrokerContext } from './broker-context.ts';
@@ -66,6 +67,7 @@ export function coordinateGroups(
   });
   registerGroupMetrics(metrics, coordinator);
   context.health.conditions.inspect('group-too-large', oversizedGroups(coordinator));
+  context.health.conditions.inspect('idle-groups-removed', removedGroups(coordinator.idleGroups));
   return { coordinator, lookup, leaders, brokerId: config['broker.id'] };
 }
 
@@ -102,6 +104,7 @@ function coordinatorSettings(config: BrokerConfig, publisher: MetadataPublisher)
     share: shareSettingsReader(publisher, config),
     offsetMetadataBytesMax: config['offset.metadata.max.bytes'],
     offsetsRetentionMs: config['offsets.retention.minutes'] * minuteMs,
+    keepsOffsets: !config.givenSettings.has('offsets.retention.minutes'),
     offsetsRetentionCheckIntervalMs: config['offsets.retention.check.interval.ms'],
     offsetsCommitTimeoutMs: config['offsets.commit.timeout.ms'],
   };

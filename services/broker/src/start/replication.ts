@@ -2,6 +2,7 @@ import { coordinatorStatus } from '@naru/coordinator-client';
 import type { Rpc } from '@naru/rpc';
 import { Deadlines, longWorkOf, TurnEnd } from '@naru/runtime';
 import { logConfigReader } from '../config/log-config-reader.ts';
+import { offsetsTopic } from '../groups/coordinator/offsets-topic.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import { PartitionStateWriter } from '../metadata/partition-state-writer.ts';
 import { UpgradeWait } from '../metadata/upgrade-wait.ts';
@@ -140,6 +141,7 @@ function openGate(
     image: () => publisher.image,
     self: () => membership.self,
     highWatermarkOf: ({ topicId, partition }) => late.replicas?.partitionById(topicId, partition)?.highWatermark,
+    offsetsTopic,
     listJobHolds: (request) => late.shareProgress?.listHolds(request),
     logger,
     onRefusalsChanged: () => turnEnd.schedule(report),

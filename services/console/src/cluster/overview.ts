@@ -53,6 +53,7 @@ const pages: Readonly<Record<string, string>> = {
   'group-too-large': 'groups',
   'records-lost': 'groups',
   'jobs-discarded': 'groups',
+  'retention-held': 'groups',
   'share-limit-reached': 'groups',
   'dead-letters-blocked': 'groups',
   'transactions-hanging': 'transactions',

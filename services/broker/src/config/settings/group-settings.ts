@@ -94,7 +94,7 @@ export const offsetSettings = {
     type: 'int',
     default: 10_080,
     min: 1,
-    doc: 'How long the offsets of a group without members are retained, in minutes.',
+    doc: 'How long the offsets of a group without members are retained, in minutes. If it is not set, offsets last as long as their topic, and only groups that have been idle for longer than the default can be removed for lack of memory.',
   },
   'offsets.retention.check.interval.ms': {
     type: 'long',

@@ -14,6 +14,8 @@ export interface GroupCoordinatorSettings extends GroupSettings {
   readonly offsetMetadataBytesMax: number;
   /** `offsets.retention.minutes`, in milliseconds. */
   readonly offsetsRetentionMs: number;
+  /** Nobody has set that retention, so it applies to offsets only beyond the limit of `IdleGroups`. */
+  readonly keepsOffsets: boolean;
   /** `offsets.retention.check.interval.ms`. */
   readonly offsetsRetentionCheckIntervalMs: number;
   /** `offsets.commit.timeout.ms`. */

@@ -37,6 +37,7 @@ import type { ServerAssignedGroup } from '../server-assigned/server-assigned-gro
 import type { GroupCoordinatorSettings } from './coordinator-settings.ts';
 import { isTooLong } from './coordinator-settings.ts';
 import { GroupShard } from './group-shard.ts';
+import { IdleGroups } from './idle-groups.ts';
 import { ImageCatalog } from './image-catalog.ts';
 import { OffsetRemoval } from './offset-removal.ts';
 import { offsetsTopic } from './offsets-topic.ts';
@@ -95,6 +96,7 @@ export class GroupCoordinator {
   readonly shareProgress: ShareProgress;
   readonly losses: LossMonitor;
   readonly removal: OffsetRemoval;
+  readonly idleGroups: IdleGroups;
   readonly longWork: TurnScheduler;
   readonly #options: GroupCoordinatorOptions;
   readonly #context: GroupContext;
@@ -115,6 +117,7 @@ export class GroupCoordinator {
     this.clock = clock;
     this.longWork = longWorkOf(options);
     this.removal = new OffsetRemoval(options);
+    this.idleGroups = new IdleGroups(options);
     this.#context = {
       settings,
       newMemberId: (prefix) => `${prefix.slice(0, memberIdPrefixMax)}-${randomUuid(random)}`,
@@ -391,13 +394,18 @@ export class GroupCoordinator {
   #expireLater(): void {
     if (this.#isClosed) return;
     this.#expiryTimer = this.#options.timers.after(this.settings.offsetsRetentionCheckIntervalMs, () => {
-      void Promise.all(this.shards.map((shard) => this.#expire(shard))).then(() => this.#expireLater());
+      void this.#expire().then(() => this.#expireLater());
     });
   }
 
-  async #expire(shard: GroupShard): Promise<void> {
-    await this.removal.expire(shard);
-    await shard.work(this.shareGroups.expire(shard));
+  async #expire(): Promise<void> {
+    const { keepsOffsets, offsetsRetentionMs } = this.settings;
+    if (keepsOffsets) await this.idleGroups.findSurplus(this.shards, () => this.removal.expiryMs - offsetsRetentionMs);
+    const expiries = this.shards.map(async (shard) => {
+      await this.removal.expire(shard, this.idleGroups);
+      await shard.work(this.shareGroups.expire(shard));
+    });
+    await Promise.all(expiries);
   }
 
   #topicsDeleted(topics: readonly string[]): void {

@@ -13,6 +13,8 @@ export interface ExpiryInput {
   readonly nowWallMs: number;
   /** `offsets.retention.minutes`. */
   readonly retentionMs: number;
+  /** Only offsets with an expiry time of their own expire. */
+  readonly keepsOffsets?: boolean;
 }
 
 /**
@@ -30,10 +32,11 @@ export function expired(input: ExpiryInput): readonly GroupRecord[] {
   if (subscribed === undefined) return [];
   const isEmpty = machine === undefined || machine.membersCount === 0;
   const emptySinceMs = isEmpty ? (committed.classicGroups.get(group)?.stateTimestampMs ?? -1) : -1;
+  const offsetsMs = input.keepsOffsets ? Number.POSITIVE_INFINITY : retentionMs;
   const records: GroupRecord[] = [];
   let isSomethingLeft = false;
   for (const { topic, partition, value } of committed.allOffsetsOf(group)) {
-    const expiresAtMs = value.expireTimestampMs ?? Math.max(value.commitTimestampMs, emptySinceMs) + retentionMs;
+    const expiresAtMs = value.expireTimestampMs ?? Math.max(value.commitTimestampMs, emptySinceMs) + offsetsMs;
     const isOver = !subscribed.has(topic) && expiresAtMs <= nowWallMs;
     if (isOver && !pending.some((next) => next.topic === topic && next.partition === partition)) {
       records.push({ kind: 'offset', group, topic, partition, value: null });

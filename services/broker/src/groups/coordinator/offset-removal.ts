@@ -1,10 +1,12 @@
 import type { Logger } from '@naru/observability';
 import { type Clock, groupBy, Slots, type Steps } from '@naru/runtime';
+import { awaitsResume } from '../../metadata/backup-state.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import type { GroupRecord } from '../records/group-record.ts';
 import type { GroupCoordinatorSettings } from './coordinator-settings.ts';
 import type { GroupShard } from './group-shard.ts';
+import type { IdleGroups } from './idle-groups.ts';
 import { expired } from './offset-expiry.ts';
 import type { OffsetRecord } from './pending-transactional-offsets.ts';
 
@@ -36,17 +38,21 @@ export class OffsetRemoval {
     this.#options = options;
   }
 
+  /** The time by which offsets expire, or 0 while none may. */
+  get expiryMs(): number {
+    const { agreedMs, clock, publisher } = this.#options;
+    return awaitsResume(publisher.image.backup, publisher.image.clusterId) ? 0 : (agreedMs?.() ?? clock.wallMs());
+  }
+
   /** Also resumes a removal for deleted topics whose write has failed. */
-  async expire(shard: GroupShard): Promise<void> {
-    const { agreedMs, clock, settings } = this.#options;
-    const common = {
-      committed: shard.committed,
-      retentionMs: settings.offsetsRetentionMs,
-      nowWallMs: agreedMs?.() ?? clock.wallMs(),
-    };
+  async expire(shard: GroupShard, idle: IdleGroups): Promise<void> {
+    const { offsetsRetentionMs: retentionMs, keepsOffsets } = this.#options.settings;
+    const common = { committed: shard.committed, retentionMs, nowWallMs: this.expiryMs };
     void this.#removeDeleted(shard);
     await this.#walk(shard, 'removed expired offsets', (groupId, pending) => {
-      const tombstones = expired({ ...common, groupId, group: shard.find(groupId), pending });
+      const isRemoved = pending.length === 0 && idle.takeSurplus(shard, groupId);
+      const group = shard.find(groupId);
+      const tombstones = expired({ ...common, groupId, group, pending, keepsOffsets: keepsOffsets && !isRemoved });
       if (tombstones.some(({ kind }) => kind !== 'offset')) shard.endGroup(groupId);
       return tombstones;
     });

@@ -5,7 +5,6 @@ import { Alarm, groupBy, longWorkOf, type Steps } from '@naru/runtime';
 import { type TopicImage, topicById } from '../../metadata/metadata-image.ts';
 import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 import { awaitsDeadLetter } from '../records/share-group-records.ts';
-import { HoldList } from '../share/hold-list.ts';
 import {
   claimProgress,
   copyDeadJobs,
@@ -18,6 +17,7 @@ import {
 } from '../share/progress.ts';
 import type { ShareDecision, ShareGroup } from '../share/share-group.ts';
 import type { GroupShard } from './group-shard.ts';
+import { HoldList } from './hold-list.ts';
 import type { FoundShareGroup, ShareGroupsOptions } from './share-groups.ts';
 
 type Key = shareState.SharePartitionKey;

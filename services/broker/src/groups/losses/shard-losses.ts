@@ -88,7 +88,7 @@ export class ShardLosses {
     return load;
   }
 
-  /** Whether a share group has unfinished or dead jobs below the recorded deletion. Only their leader can count them. */
+  /** Whether a share group has unfinished or dead jobs below the recorded deletion. Only a leader counts them. */
   hasDeletedJobs(place: Place): boolean {
     const stored = this.#progressOf(place);
     if (!stored?.head) return false;

@@ -161,7 +161,7 @@ export function describeProgress(
   };
 }
 
-/** The offsets of the first unfinished job and of the first dead job from `fromOffset` on. The latter may be infinite. */
+/** The offsets of the first unfinished and the first dead job from `fromOffset` on. The latter may be infinite. */
 export function firstJobsOf(stored: StoredPartition, fromOffset: number): { unfinished: number; dead: number } {
   const pages = deadJobPagesOf(stored);
   let unfinished = Math.min(stored.head?.nextOffset ?? 0, summarizePages(pages, 'requeued', fromOffset).firstOffset);

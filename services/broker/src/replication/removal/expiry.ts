@@ -1,10 +1,10 @@
 import { peerMethods, type replication, type shareState } from '@naru/rpc';
 import type { Manifest } from '../../backup-core/manifest.ts';
-import { awaitsResume } from '../../backup-core/ownership.ts';
 import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
 import { budgetOf } from '../../log/directories/space-budget.ts';
 import type { LogConfig } from '../../log/log-config.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
+import { awaitsResume } from '../../metadata/backup-state.ts';
 import { brokersWithout, supports } from '../../metadata/features.ts';
 import { hostsOf } from '../../metadata/hosts.ts';
 import { visibleStart } from '../../metadata/log-start.ts';

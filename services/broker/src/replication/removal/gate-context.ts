@@ -28,6 +28,8 @@ export interface GateOptions {
   readonly peers: Pick<PeerChannels, 'call'>;
   readonly witnesses: CleanupWitnesses;
   readonly saved: SavedLogs;
+  /** The topic whose leaders coordinate the groups. */
+  readonly offsetsTopic: string;
   /** Serves `ListJobHolds` on this broker. Undefined until its group coordinator exists. */
   readonly listJobHolds: (
     request: shareState.ListJobHoldsRequest,

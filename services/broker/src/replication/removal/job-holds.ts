@@ -1,6 +1,5 @@
 import { peerMethods, RpcError, type shareState } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
-import { offsetsTopic } from '../../groups/coordinator/offsets-topic.ts';
 import { budgetOf } from '../../log/directories/space-budget.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { supports } from '../../metadata/features.ts';
@@ -33,7 +32,8 @@ const callTimeoutMs = 3_000;
 /** The partitions of a topic share a survey, and a coordinator that has failed is left alone, for this long. */
 const validMs = 1_000;
 
-const silentCoordinator = `they may be jobs of a share group, and a partition of ${offsetsTopic} does not respond; repair it, or set retention.ms of the topic`;
+const silentCoordinator =
+  'they may be jobs of a share group, and a partition of __consumer_offsets does not respond; repair it, or set retention.ms of the topic';
 const olderCoordinator =
   'they may be jobs of a share group whose coordinator runs an earlier release; complete the upgrade, or set retention.ms of the topic';
 
@@ -116,7 +116,7 @@ export class JobHolds {
   }
 
   async #ask(request: shareState.ListJobHoldsRequest): Promise<Survey> {
-    const { image, brokerId, peers, listJobHolds } = this.#options;
+    const { image, brokerId, peers, offsetsTopic, listJobHolds } = this.#options;
     const { topics, brokers } = image();
     const shards = topics.get(offsetsTopic)?.partitions ?? [];
     const holds: shareState.JobHold[] = [];

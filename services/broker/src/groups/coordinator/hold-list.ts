@@ -1,8 +1,8 @@
 import type { shareState } from '@naru/rpc';
 import { logStartOf } from '../../metadata/log-start.ts';
 import type { TopicImage } from '../../metadata/metadata-image.ts';
-import type { ShareGroupState } from './group-state.ts';
-import { firstJobsOf } from './progress.ts';
+import type { ShareGroupState } from '../share/group-state.ts';
+import { firstJobsOf } from '../share/progress.ts';
 
 /** The first hold decides what retention deletes. The others only name further groups. */
 const holdsPerKindMax = 10;
