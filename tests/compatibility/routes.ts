@@ -14,7 +14,7 @@ export async function currentRoutes(cluster: Pick<RestoredCluster, 'connectUrl' 
 }
 
 /** Only a secured console has all routes, so they are collected from an instance that serves no requests. */
-function consoleRoutes(): string[] {
+export function consoleRoutes(): string[] {
   const unused: unknown = new Proxy(() => {}, { get: () => unused });
   const add = mock.method(RouteTable.prototype, 'add');
   try {

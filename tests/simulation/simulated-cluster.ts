@@ -272,6 +272,8 @@ export class SimulatedCluster {
       'log.dirs': '/data',
       listeners: `PLAINTEXT://b${id}:${clientPort}`,
       'coordinator.connect': [...this.#coordinatorNodes.keys()].map((n) => `c${n}:${coordinatorPort}`),
+      // The nodes use plaintext between their hosts, also in the tests of SASL and ACLs.
+      'network.trusted': true,
       ...this.#options.brokerConfig,
     });
     const runtime: Runtime = this.node(`b${id}`).runtime;

@@ -7,6 +7,7 @@ export * from './jaas-file.ts';
 export * from './java-options.ts';
 export * from './librdkafka-names.ts';
 export * from './node-principals.ts';
+export * from './open-ports.ts';
 export * from './process-settings.ts';
 export * from './properties.ts';
 export * from './ssl-settings.ts';

@@ -23,6 +23,6 @@ export const processSettings = {
 export const metricsTokenSettings = {
   'metrics.token.file': {
     type: 'string',
-    doc: 'A file with a bearer token. If it is set, metrics and probes name topics, groups, users and connectors only to clients that send the token. Changes apply at once, and no token is valid while the file is missing.',
+    doc: 'A file with a bearer token. If it is set, metrics and probes name topics, groups, users and connectors only to clients that send the token. If it is not set, a secured node names them only to its own host. Changes apply at once, and no token is valid while the file is missing.',
   },
 } as const satisfies Settings;

@@ -1,5 +1,6 @@
 import type { Condition } from '@naru/observability';
 import { jsonResponse, prefersJson } from './json.ts';
+import { withheld } from './metrics-token.ts';
 import type { HttpRequest, HttpResponse, Route } from './route-table.ts';
 
 export interface Readiness {
@@ -12,15 +13,15 @@ export interface Readiness {
   readonly hasReadyPeer?: (() => Promise<boolean>) | undefined;
 }
 
-export function healthRoutes(readiness: (request: HttpRequest) => Readiness): Route[] {
+export function healthRoutes(readiness: () => Readiness): Route[] {
   // A response proves that the event loop is running. Liveness never depends on other nodes, because restarting this
   // node would not repair them.
   const live = (): HttpResponse => ({ body: 'ok\n' });
   return [
     { method: 'GET', path: '/livez', handle: live },
     { method: 'GET', path: '/healthz', handle: live },
-    { method: 'GET', path: '/startupz', handle: (request) => startupPage(request, readiness(request)) },
-    { method: 'GET', path: '/readyz', handle: (request) => readyPage(request, readiness(request)) },
+    { method: 'GET', path: '/startupz', handle: (request) => startupPage(request, readiness()) },
+    { method: 'GET', path: '/readyz', handle: (request) => readyPage(request, readiness()) },
   ];
 }
 
@@ -53,7 +54,10 @@ interface Check {
   readonly conditions: readonly Condition[];
 }
 
-function page({ headers }: HttpRequest, { name, holds, conditions }: Check): HttpResponse {
+function page({ headers, mayReadNames }: HttpRequest, { name, holds, conditions: all }: Check): HttpResponse {
+  const conditions = mayReadNames()
+    ? all
+    : all.map((each) => ({ name: each.name, severity: each.severity, text: withheld, sinceMs: each.sinceMs }));
   const status = holds ? 200 : 503;
   if (prefersJson(headers)) {
     const reasons = conditions.map(({ sinceMs, ...each }) => ({ ...each, since: new Date(sinceMs).toISOString() }));

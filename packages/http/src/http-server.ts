@@ -1,13 +1,14 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { isLoopback } from '@naru/config';
 import type { Logger } from '@naru/observability';
 import type { Address, AdmitConnection, TlsSource } from '@naru/runtime';
 import { admitConnections } from './admit-connections.ts';
 import { ChangeGuard, type ChangePolicy, type ChangeRequest } from './change-guard.ts';
 import { HttpError } from './http-error.ts';
 import { boundAddress, close, limits, listen, requestOf, send } from './http-io.ts';
-import { hasMetricsToken } from './metrics-token.ts';
+import { areNamesPublic, hasMetricsToken } from './metrics-token.ts';
 import { OptionalTls } from './optional-tls.ts';
-import { isLoopback, isOwnName } from './own-name.ts';
+import { isOwnName } from './own-name.ts';
 import { nobody } from './rest/rest-user.ts';
 import { type HttpRequest, type HttpResponse, type Route, RouteTable } from './route-table.ts';
 
@@ -23,6 +24,8 @@ export interface HttpServerOptions {
   /** By default, changes are neither authenticated nor audited. */
   readonly changes?: ChangePolicy | undefined;
   readonly metricsTokenFile?: string | undefined;
+  /** Whether other hosts need a token for names even without `metricsTokenFile`. */
+  readonly protectsNames?: boolean;
 }
 
 /** Serves the routes of a node on one port. */
@@ -97,8 +100,9 @@ export class HttpServer {
         if (needsAudit) this.#guard.changed(asked, details);
         needsAudit = false;
       };
+      const { metricsTokenFile, protectsNames = false } = this.#options;
       const mayReadNames = (): boolean =>
-        this.#options.metricsTokenFile === undefined || this.hasMetricsToken(authorization);
+        areNamesPublic(metricsTokenFile, protectsNames, asked.host) || this.hasMetricsToken(authorization);
       const response = await route.handle({ ...request, params, user: nobody, mayReadNames, audit });
       audit();
       return response;

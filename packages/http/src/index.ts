@@ -1,3 +1,4 @@
+export { isLoopback } from '@naru/config';
 export type { ChangePolicy } from './change-guard.ts';
 export { credentialsIn } from './credentials.ts';
 export * from './health-routes.ts';
@@ -7,7 +8,7 @@ export * from './http-server.ts';
 export * from './json.ts';
 export { withheld } from './metrics-token.ts';
 export * from './node-endpoints.ts';
-export { isLoopback, isOwnOrigin } from './own-name.ts';
+export { isOwnOrigin } from './own-name.ts';
 export * from './proxies.ts';
 export * from './rest/connector-secrets.ts';
 export * from './rest/rest-server.ts';

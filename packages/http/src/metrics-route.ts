@@ -31,7 +31,8 @@ export function metricsRoute(metrics: Metrics): Route {
       const isComplete = mayReadNames();
       // A scraper with an outdated token must fail, because it would not notice that series are missing.
       if (!isComplete && headers.authorization !== undefined) {
-        const problem = "the token differs from that in 'metrics.token.file', or that file cannot be read";
+        const problem =
+          "the token differs from that in 'metrics.token.file', or that file is not set or cannot be read";
         throw new HttpError(401, problem, { 'www-authenticate': 'Bearer' });
       }
       const isCompressed = /\bgzip\b/.test(String(headers['accept-encoding'] ?? ''));

@@ -5,8 +5,6 @@ import { healthRoutes, type Readiness } from './health-routes.ts';
 import { HttpServer } from './http-server.ts';
 import { logLevelRoutes } from './log-level-routes.ts';
 import { metricsRoute } from './metrics-route.ts';
-import { withheld } from './metrics-token.ts';
-import type { HttpRequest } from './route-table.ts';
 
 export interface NodeEndpoints {
   readonly address: Address;
@@ -17,6 +15,7 @@ export interface NodeEndpoints {
   readonly ownNames: readonly string[];
   readonly changes?: ChangePolicy;
   readonly metricsTokenFile?: string | undefined;
+  readonly protectsNames?: boolean;
   readonly metrics: Metrics;
   readonly readiness: () => Readiness;
 }
@@ -31,21 +30,7 @@ export async function serveNodeEndpoints(
 ): Promise<HttpServer | undefined> {
   if (options.address.port < 0 || network.kind === 'simulated') return undefined;
   const http = await HttpServer.listen({ ...options, admit: descriptors?.http.addPort() });
-  const readinessFor = ({ mayReadNames }: HttpRequest): Readiness => {
-    const whole = readiness();
-    return mayReadNames()
-      ? whole
-      : {
-          ...whole,
-          conditions: whole.conditions.map(({ name, severity, sinceMs }) => ({
-            name,
-            severity,
-            text: withheld,
-            sinceMs,
-          })),
-        };
-  };
-  http.add([metricsRoute(metrics), ...healthRoutes(readinessFor)]);
+  http.add([metricsRoute(metrics), ...healthRoutes(readiness)]);
   if (logThreshold !== undefined) http.add(logLevelRoutes(logThreshold));
   return http;
 }

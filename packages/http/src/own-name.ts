@@ -29,8 +29,3 @@ export function isOwnOrigin({ 'sec-fetch-site': site, origin, host }: IncomingHt
     ? origin === undefined || origin.replace(/^https?:\/\//, '') === host
     : site === 'same-origin';
 }
-
-/** Whether the address or name is reachable only from the same machine. Accepts IPv4-mapped IPv6 addresses. */
-export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || /^(?:::ffff:)?127\./.test(host);
-}

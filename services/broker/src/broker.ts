@@ -9,6 +9,7 @@ import {
 } from '@naru/observability';
 import type { Address, Runtime } from '@naru/runtime';
 import type { ProcessLoad } from '@naru/service-process';
+import { isSecured } from './config/authorization-config.ts';
 import type { BrokerConfig } from './config/broker-config.ts';
 import { DynamicConfig } from './config/dynamic-config.ts';
 import type { ConsoleParts } from './console/console-parts.ts';
@@ -36,6 +37,7 @@ import { type BrokerContext, Failure } from './start/broker-context.ts';
 import { type BrokerLinks, linkBrokers } from './start/broker-links.ts';
 import { type Cluster, clusterIdOf, coordinatorSessions, prepareMembership } from './start/cluster.ts';
 import { type Control, prepareController } from './start/controller.ts';
+import { coordinatorPortsCheck } from './start/coordinator-ports.ts';
 import { coordinatorAccessOf } from './start/coordinator-runtime.ts';
 import { coordinateGroups } from './start/groups.ts';
 import { prepareActivity } from './start/history.ts';
@@ -126,6 +128,7 @@ export async function createBroker(
     runtime: watched,
     audit: openAuditLog({ runtime: watched, config, logger, parts }),
     ...coordinatorAccess,
+    checkCoordinatorPorts: coordinatorPortsCheck(runtime, config),
     config,
     dynamic,
     ...openBudget(watched, config, dynamic, load),
@@ -257,6 +260,7 @@ async function openHttpPort(
     logThreshold,
     ownNames: [runtime.network.hostName, config['metrics.host'], ...(config['console.host.names'] ?? [])],
     metricsTokenFile: config['metrics.token.file'],
+    protectsNames: isSecured(config),
     changes: changePolicyOf(context),
     metrics,
     readiness: () => readinessOf(context),

@@ -6,8 +6,7 @@ import { type NodeEdges, type RunningNode, runService, type Service } from '@nar
 import { createBroker } from './broker.ts';
 import { type BrokerConfig, brokerConfigDefinition, parseBrokerConfig } from './config/broker-config.ts';
 import { readBrokerConfig } from './config/process-config.ts';
-import { addConsole } from './console/add-console.ts';
-import { consoleModeOf } from './console/console-mode.ts';
+import { addConsole, checkConsole } from './console/add-console.ts';
 import { readIdentity } from './log/files/directory-identity.ts';
 import { StorageError } from './log/log-errors.ts';
 import type { Endpoint } from './metadata/endpoint.ts';
@@ -43,7 +42,7 @@ export const service: Service<BrokerConfig> = {
   remarksOn: (config) => [...(config.advice ?? []), ...config.remarks],
   start: async (runtime, config, edges) => {
     // Wrong settings of the console must fail before the broker joins the cluster.
-    consoleModeOf(config);
+    checkConsole(config);
     const broker = await createBroker(runtime, withFittingBuffers(config, edges.load.heap), edges);
     const console = addConsole(runtime, config, broker);
     return {

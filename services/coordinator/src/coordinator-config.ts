@@ -4,8 +4,11 @@ import {
   type ConfigInput,
   type ConfigValues,
   defineConfig,
+  type Port,
   processSettings,
+  refuseOpenPorts,
   sslSettings,
+  trustedNetworkSetting,
 } from '@naru/config';
 import type { QuorumMember } from './quorum/state-machine.ts';
 
@@ -74,6 +77,7 @@ export const coordinatorConfigDefinition = defineConfig({
     default: false,
     doc: 'Both ports accept connections with and without TLS, while the cluster migrates to or from TLS. `security.protocol` then only determines how this coordinator connects to the others.',
   },
+  ...trustedNetworkSetting,
   'coordinator.principals': {
     type: 'string',
     default: '',
@@ -204,7 +208,7 @@ const securityKeys = [
   'operator.principals',
 ] as const;
 
-/** Checks that security settings take effect, and that brokers can connect. */
+/** Checks that security settings take effect and cannot be bypassed, and that brokers can connect. */
 function checkProtection(config: CoordinatorConfig): void {
   const usesTls = config['security.protocol'] === 'SSL' || config['port.unification'];
   const securityKey = securityKeys.find((key) => config[key]);
@@ -212,12 +216,21 @@ function checkProtection(config: CoordinatorConfig): void {
     const fix = 'set security.protocol=SSL, or port.unification=true while the cluster changes to TLS';
     throw new ConfigError(securityKey, `'${securityKey}' protects nothing, because no port uses TLS: ${fix}`);
   }
+  if (usesTls) refuseOpenPorts(config, portsOf(config));
   if (!usesTls || config['broker.principals'] !== '') return;
   const fix = 'set it to the certificate subjects of the brokers, such as User:CN=broker-{id}';
   throw new ConfigError(
     'broker.principals',
     `'broker.principals' is missing, and with TLS no broker could connect: ${fix}`,
   );
+}
+
+/** The client port and the peer port, which have the same address and the same protection. */
+export function portsOf(config: CoordinatorConfig): readonly Port[] {
+  const isAuthenticated = config['security.protocol'] === 'SSL' && !config['port.unification'];
+  const name = 'a coordinator with port.unification';
+  const fix = 'set security.protocol=SSL and remove port.unification when all nodes use TLS';
+  return [{ key: 'port.unification', name, host: config['listen.host'], isAuthenticated, fix }];
 }
 
 /** The initial members of the quorum. */

@@ -1,3 +1,4 @@
+import { openPorts } from '@naru/config';
 import { watchCertificates } from '@naru/coordinator-client';
 import { jsonResponse, type Route, restartScopeOf, serveNodeEndpoints } from '@naru/http';
 import {
@@ -13,7 +14,7 @@ import { createRpcWith, identityService, type RpcServer, type coordinator as wir
 import { type Address, bufferBytes, currentBytes, formatAddress, hostIdOf, type Runtime } from '@naru/runtime';
 import type { ProcessLoad } from '@naru/service-process';
 import { CoordinatorHealth } from './coordinator-conditions.ts';
-import { type CoordinatorConfig, initialMembers, recoveryWaitMsDefault } from './coordinator-config.ts';
+import { type CoordinatorConfig, initialMembers, portsOf, recoveryWaitMsDefault } from './coordinator-config.ts';
 import { registerDiskMetrics, registerMetrics } from './coordinator-metrics.ts';
 import { holdReserve } from './disk-reserve.ts';
 import { openChangePolicy } from './http-changes.ts';
@@ -312,6 +313,7 @@ function sessionServices(
     relays,
     elections: new ElectionWaits(log, runtime.timers),
     hostId: hostIdOf(runtime, config['host.id'], config['listen.host']),
+    openHost: openPorts(config, portsOf(config))[0]?.host,
     configuredIds: initialMembers(config).map(({ id }) => id),
   };
 }

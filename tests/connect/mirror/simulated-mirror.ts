@@ -70,7 +70,12 @@ export class SimulatedMirror {
 
   async addSourceBroker(id: number, node = this.#cluster.sim.addNode(`old${id}`)): Promise<SimulatedNode> {
     const own = { 'broker.id': id, 'log.dirs': '/data', listeners: `PLAINTEXT://${node.name}:9092` };
-    const config = parseBrokerConfig({ ...own, ...brokerConfig, 'coordinator.connect': ['oc:2181'] });
+    const config = parseBrokerConfig({
+      ...own,
+      ...brokerConfig,
+      'network.trusted': true,
+      'coordinator.connect': ['oc:2181'],
+    });
     await createBroker(node.runtime, config, { logger: silentLogger });
     return node;
   }

@@ -21,6 +21,7 @@ interface KafkaContainer {
   readonly contentsToCopy: readonly Copy[];
   readonly exposedPorts: readonly number[];
   withKraft(): void;
+  withEnvironment(variables: Readonly<Record<string, string>>): void;
   withSaslSslListener(options: object): void;
   beforeContainerCreated(): Promise<void>;
   containerStarted(container: object, inspected: object): Promise<void>;
@@ -53,6 +54,8 @@ export async function checkTestcontainersForNode(results: Results, engine: Engin
     const kafka: KafkaContainer = new library.KafkaContainer(`naru:${tag}`);
     if (isKraft) kafka.withKraft();
     if (isSecured) kafka.withSaslSslListener({ port: 9096, sasl, keystore });
+    // The package adds plaintext listeners to the secured one.
+    if (isSecured) kafka.withEnvironment({ KAFKA_NETWORK_TRUSTED: 'true' });
     await kafka.beforeContainerCreated();
     const copies = [...kafka.contentsToCopy, ...(await startScriptOf(kafka))];
     const files = { ...ofClient, ...Object.fromEntries(copies.map(({ target, content }) => [target, content])) };

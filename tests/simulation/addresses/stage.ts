@@ -130,6 +130,7 @@ export class AddressStage {
       'offsets.topic.num.partitions': 3,
       'group.initial.rebalance.delay.ms': 0,
       ...(hasSasl && {
+        'network.trusted': true,
         'sasl.enabled.mechanisms': 'PLAIN',
         'listener.name.clients.plain.sasl.jaas.config': `org.apache.kafka.common.security.plain.PlainLoginModule required user_app="${prefix}secret";`,
       }),

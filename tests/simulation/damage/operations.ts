@@ -38,6 +38,7 @@ const acl = {
 /** The authorizer lets the history have ACLs. */
 export const operatedSettings = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'network.trusted': true,
   'super.users': 'User:ANONYMOUS',
 };
 

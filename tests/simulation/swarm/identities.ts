@@ -28,6 +28,7 @@ export class Identities {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       // The other clients of the run have no certificates.
       'super.users': 'User:ANONYMOUS',
+      'network.trusted': 'true',
     };
   }
 

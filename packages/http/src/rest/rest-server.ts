@@ -1,21 +1,27 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createEncryptedServer, Server as EncryptedServer } from 'node:https';
 import { hostname } from 'node:os';
-import { ConfigError } from '@naru/config';
+import { ConfigError, refuseOpenPorts } from '@naru/config';
 import type { Logger, Metrics } from '@naru/observability';
-import { formatAddress, type Timer, type Timers, type TlsSettings } from '@naru/runtime';
+import type { Timer, Timers, TlsSettings } from '@naru/runtime';
 import type { RenewableTls } from '@naru/runtime/certificates';
 import { allowPartialTrustChain, contextOptions } from '@naru/runtime/node';
 import { HttpError, RestError } from '../http-error.ts';
 import { boundAddress, close, limits, listen, requestOf, send } from '../http-io.ts';
 import { metricsRoute } from '../metrics-route.ts';
-import { hasMetricsToken } from '../metrics-token.ts';
-import { isLoopback } from '../own-name.ts';
+import { areNamesPublic, hasMetricsToken } from '../metrics-token.ts';
 import { type HttpRequest, type HttpResponse, type Route, RouteTable } from '../route-table.ts';
 import { Authentication } from './authentication.ts';
 import { checkHost, checkOrigin } from './browser-guard.ts';
 import type { Brokers } from './cluster-users.ts';
-import { apiListeners, type Listener, parseHttpsSettings, parseListeners, type RestValues } from './rest-settings.ts';
+import {
+  apiListeners,
+  apiPorts,
+  type Listener,
+  parseHttpsSettings,
+  parseListeners,
+  type RestValues,
+} from './rest-settings.ts';
 import { nobody } from './rest-user.ts';
 
 const connectionsMax = 4_096;
@@ -28,6 +34,8 @@ export interface RestServerOptions {
   /** The port on the loopback interface if `listeners` is not set. */
   readonly defaultPort: number;
   readonly logger: Omit<Logger, 'child'>;
+  /** Whether the routes themselves authenticate each request. */
+  readonly routesAuthenticate?: boolean;
   /** Served at `/metrics` without authentication. */
   readonly metrics?: Metrics;
   /** Asked for their users if `rest.cluster.users.enable` is set. */
@@ -64,9 +72,11 @@ export class RestServer {
   static async listen(options: RestServerOptions): Promise<RestServer> {
     const rest = new RestServer(options);
     const listeners = parseListeners(options.values.listeners, options.defaultPort);
+    const ofApi = apiListeners(listeners, options.values);
+    const hasUsers = rest.#authentication.isRequired || options.routesAuthenticate === true;
+    refuseOpenPorts(options.values, apiPorts(ofApi, options.properties, hasUsers));
     try {
       if (listeners.some(({ isEncrypted }) => isEncrypted)) await rest.#loadTls();
-      const ofApi = apiListeners(listeners, options.values);
       for (const listener of listeners) await rest.#open(listener, ofApi.includes(listener));
     } catch (error) {
       await rest.close();
@@ -91,9 +101,11 @@ export class RestServer {
   }
 
   async #loadTls(): Promise<void> {
-    const { RenewableTls, renewalIntervalMs } = await import('@naru/runtime/certificates');
+    const { checkClientAuthorities, RenewableTls, renewalIntervalMs } = await import('@naru/runtime/certificates');
     const { properties, timers, logger } = this.#options;
-    const tls = new RenewableTls(parseHttpsSettings(properties), undefined, 'server');
+    const settings = parseHttpsSettings(properties);
+    checkClientAuthorities(settings);
+    const tls = new RenewableTls(settings, undefined, 'server');
     if (tls.certificate === undefined) {
       const key = 'listeners.https.ssl.keystore.location';
       throw new ConfigError(key, `an https listener needs a certificate: set '${key}'`);
@@ -127,21 +139,7 @@ export class RestServer {
     const bound = { ...listener, ...boundAddress(server, listener) };
     this.#servers.push(server);
     this.#ownNames.push(listener.host);
-    if (!servesApi) return;
-    this.listeners.push(bound);
-    const { values, logger, metrics } = this.#options;
-    const isUnintended = this.#tls && !tls && metrics && values['rest.http.probes.only'] === undefined;
-    if (isUnintended) {
-      logger.warn(
-        { listener: formatAddress(bound) },
-        "this listener serves the API without TLS; if it is meant for probes, set 'rest.http.probes.only=true'",
-      );
-    }
-    if (isLoopback(listener.host) || this.#authentication.isRequired || tls?.clientCertificate === 'required') return;
-    logger.warn(
-      { listener: formatAddress(bound) },
-      "other machines can use the REST API without authentication; set 'rest.users.file' or 'rest.bearer.token'",
-    );
+    if (servesApi) this.listeners.push(bound);
   }
 
   async #serve(routes: RouteTable, incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
@@ -172,7 +170,10 @@ export class RestServer {
     const { route, params } = routes.find(method, path);
     const user = route.isPublic ? nobody : await this.#authentication.authenticate(authorization, host);
     const tokenFile = values['metrics.token.file'];
-    const mayReadNames = (): boolean => tokenFile === undefined || hasMetricsToken(tokenFile, authorization);
+    // The API itself names everything to a client that may use it without further credentials.
+    const isSecured = this.#authentication.isRequired || routes !== this.#routes;
+    const mayReadNames = (): boolean =>
+      areNamesPublic(tokenFile, isSecured, host) || hasMetricsToken(tokenFile, authorization);
     const audit: HttpRequest['audit'] = (details) =>
       logger.info({ user: user.name, host, method, path, ...details }, 'REST request');
     try {

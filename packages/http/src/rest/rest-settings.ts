@@ -3,10 +3,12 @@ import {
   type ConfigValues,
   defineConfig,
   metricsTokenSettings,
+  type Port,
   type Settings,
   sslSettings,
+  trustedNetworkSetting,
 } from '@naru/config';
-import type { Address } from '@naru/runtime';
+import { type Address, formatAddress } from '@naru/runtime';
 import type { SslValues } from '@naru/runtime/certificates';
 
 /** The settings of a `RestServer` besides those of TLS. A service adds them to its own table. */
@@ -24,6 +26,7 @@ export const restSettings = {
     isSecret: true,
     doc: 'A token that authenticates requests with the header Authorization: Bearer TOKEN.',
   },
+  ...trustedNetworkSetting,
   'rest.host.names': {
     type: 'list',
     default: [],
@@ -56,7 +59,8 @@ export const clusterRestSettings = {
   },
   'rest.http.probes.only': {
     type: 'boolean',
-    doc: 'Whether an http listener beside an https listener serves only probes and metrics. The default is the value of rest.cluster.users.enable.',
+    default: true,
+    doc: 'Whether an http listener beside an https listener serves only probes and metrics.',
   },
   ...metricsTokenSettings,
 } as const satisfies Settings;
@@ -66,9 +70,22 @@ export type RestValues = ConfigValues<typeof restSettings> & Partial<ConfigValue
 /** Returns the listeners that serve more than probes and metrics. */
 export function apiListeners(listeners: readonly Listener[], values: RestValues): readonly Listener[] {
   const encrypted = listeners.filter(({ isEncrypted }) => isEncrypted);
-  return encrypted.length > 0 && (values['rest.http.probes.only'] ?? values['rest.cluster.users.enable'])
-    ? encrypted
-    : listeners;
+  return encrypted.length > 0 && values['rest.http.probes.only'] ? encrypted : listeners;
+}
+
+/** The ports of the API. `hasUsers` says whether each request needs credentials. Throws `ConfigError`. */
+export function apiPorts(
+  listeners: readonly Listener[],
+  properties: Readonly<Record<string, unknown>>,
+  hasUsers: boolean,
+): readonly Port[] {
+  return listeners.map(({ isEncrypted, ...address }) => ({
+    key: 'listeners',
+    name: `the listener ${isEncrypted ? 'https' : 'http'}://${formatAddress(address)}`,
+    host: address.host,
+    isAuthenticated: hasUsers || (isEncrypted && parseHttpsSettings(properties)['ssl.client.auth'] === 'required'),
+    fix: "set 'rest.users.file' or 'rest.bearer.token', or bind it to localhost",
+  }));
 }
 
 export interface Listener extends Address {

@@ -6,6 +6,7 @@ export {
 } from './authority.ts';
 export type { ReplacedAuthority } from './authority-watch.ts';
 export { chainFrom } from './chain.ts';
+export { checkClientAuthorities } from './client-authorities.ts';
 export { type ExpiryProblem, expiryProblem, firstExpiry } from './expiry.ts';
 export { readContents } from './formats/read-contents.ts';
 export type { OwnCertificate } from './inspect.ts';

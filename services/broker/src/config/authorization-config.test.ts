@@ -24,9 +24,14 @@ test.each([{}, { 'authorizer.class.name': '' }])('without a class there is no ac
 });
 
 test('settings of access control without a class are named as without effect', () => {
-  expect(parseBrokerConfig({ 'broker.id': 1, 'super.users': 'User:a' }).remarks).toEqual([
-    'without effect: super.users (authorizer.class.name is not set)',
+  expect(parseBrokerConfig({ 'broker.id': 1, 'allow.everyone.if.no.acl.found': true }).remarks).toEqual([
+    'without effect: allow.everyone.if.no.acl.found (authorizer.class.name is not set)',
   ]);
+});
+
+test('super users without a class are rejected, because every user would be one', () => {
+  expect(() => parseBrokerConfig({ 'broker.id': 1, 'super.users': 'User:a' })).toThrow('set authorizer.class.name=');
+  expect(parseBrokerConfig({ 'broker.id': 1, 'super.users': '' }).access).toBeUndefined();
 });
 
 test.each(['admin', 'Group:ops', 'User:', 'User:a,b;c'])('the super users %j are rejected', (text) => {

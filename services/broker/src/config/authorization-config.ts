@@ -20,7 +20,7 @@ export const { settings: authorizationSettings } = defineConfig({
   'super.users': {
     type: 'string',
     default: '',
-    doc: 'Principals that may perform all operations, separated by semicolons, such as `User:admin;User:CN=ops,O=example`.',
+    doc: 'Principals that may perform all operations, separated by semicolons, such as `User:admin;User:CN=ops,O=example`. Needs authorizer.class.name.',
   },
   'allow.everyone.if.no.acl.found': {
     type: 'boolean',
@@ -65,7 +65,14 @@ interface AccessValues {
 /** Undefined when there is no authorizer. */
 export function accessOf(values: AccessValues): AccessConfig | undefined {
   const superUsers = superUsersOf(values['super.users']);
-  if (values['authorizer.class.name'] === '') return undefined;
+  if (values['authorizer.class.name'] === '') {
+    if (superUsers.size === 0) return undefined;
+    const fix = `set authorizer.class.name=${authorizerClasses[0]}, or remove the setting`;
+    throw new ConfigError(
+      'super.users',
+      `'super.users' protects nothing, because every user has all permissions: ${fix}`,
+    );
+  }
   return {
     superUsers,
     allowsWithoutAcls: values['allow.everyone.if.no.acl.found'],
@@ -75,9 +82,7 @@ export function accessOf(values: AccessValues): AccessConfig | undefined {
 
 /** Kafka ignores these settings without an authorizer, too. */
 export function accessRemarks(access: AccessConfig | undefined, isGiven: (key: string) => boolean): readonly string[] {
-  const keys = ['super.users', 'allow.everyone.if.no.acl.found', 'allow.cluster.create.if.topic.denied'].filter(
-    isGiven,
-  );
+  const keys = ['allow.everyone.if.no.acl.found', 'allow.cluster.create.if.topic.denied'].filter(isGiven);
   if (access !== undefined || keys.length === 0) return [];
   return [`without effect: ${keys.join(', ')} (authorizer.class.name is not set)`];
 }

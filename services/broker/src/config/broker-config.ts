@@ -7,10 +7,12 @@ import {
   type NodePrincipals,
   ProblemCollector,
   processSettings,
+  trustedNetworkSetting,
 } from '@naru/config';
 import type { LogConfig } from '../log/log-config.ts';
 import { type AccessConfig, accessOf, accessRemarks, authorizationSettings } from './authorization-config.ts';
 import { brokerIdOf } from './broker-id.ts';
+import { checkPorts } from './broker-ports.ts';
 import { connectionsPerAddress } from './connections-per-address.ts';
 import { dataDirectoriesOf } from './data-directories.ts';
 import { givenSettings } from './given-settings.ts';
@@ -56,6 +58,7 @@ export const brokerConfigDefinition = defineConfig({
   ...saslSettings,
   ...httpSettings,
   ...authorizationSettings,
+  ...trustedNetworkSetting,
   ...coordinatorSettings,
   ...storageSettings,
   ...scrubSettings,
@@ -155,10 +158,16 @@ function statedSettings(parsed: Parsed, input: ConfigInput): Pick<BrokerConfig, 
 }
 
 /** `jaas` is the file that `KAFKA_OPTS` names. Throws one `ConfigError` that names all problems. */
-export function parseBrokerConfig(
+export function parseBrokerConfig(input: ConfigInput, jaas?: JaasFile, facts: NodeFacts = {}): BrokerConfig {
+  const config = parseSettings(input, jaas, facts);
+  checkPorts(config);
+  return config;
+}
+
+function parseSettings(
   input: ConfigInput,
-  jaas?: JaasFile,
-  { hostName, hasNoPeers }: NodeFacts = {},
+  jaas: JaasFile | undefined,
+  { hostName, hasNoPeers }: NodeFacts,
 ): BrokerConfig {
   const problems = new ProblemCollector();
   const forms = withKafkaForms(input);

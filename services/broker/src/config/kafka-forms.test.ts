@@ -29,7 +29,7 @@ test.each(['security.protocol', 'max.request.size', 'acks', 'log.cleaner.of.a.ve
 
 describe('SASL between brokers', () => {
   const sasl = { 'sasl.enabled.mechanisms': 'SCRAM-SHA-256', 'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-256' };
-  const both = { ...sasl, listeners: 'SASL_PLAINTEXT://a:9092,PLAINTEXT://a:9093' };
+  const both = { ...sasl, listeners: 'SASL_PLAINTEXT://a:9092,PLAINTEXT://127.0.0.1:9093' };
   const between = { 'security.inter.broker.protocol': 'SASL_PLAINTEXT' };
 
   test('the mechanism is ignored if brokers use another listener', () => {
@@ -91,7 +91,7 @@ describe('KRaft', () => {
 
   test.each([
     [{ 'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:SSL' }, 'the controllers use SSL'],
-    [{ 'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer' }, 'ACLs do not protect a coordinator'],
+    [{ 'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer' }, 'start separate coordinators'],
     [{ 'node.id': 2 }, 'does not say which controller this node is'],
   ])('with %j, the coordinators must be started separately', (input, message) => {
     expect(() => parse({ ...combined, 'controller.quorum.voters': '1@a:9093', ...input })).toThrow(message);

@@ -176,7 +176,7 @@ function rejectSasl(interBroker: string, settings: ListenerSettings, bound: read
   // With an authorizer, anonymous brokers would need permissions that every other anonymous client would share.
   const fix = settings['authorizer.class.name']
     ? `add ${uri} to the listeners, ${withTls}`
-    : `${changes.join(', ')}. That listener does not authenticate; for several hosts, replace 127.0.0.1 by an address on a private network. For TLS instead, ${withTls}`;
+    : `${changes.join(', ')}. That listener does not authenticate; for several hosts, replace 127.0.0.1 by an address on a private network and set network.trusted=true. For TLS instead, ${withTls}`;
   fail(
     'inter.broker.listener.name',
     `brokers do not use SASL with each other, but listener ${interBroker} uses ${protocol}. Give them their own listener: ${fix}`,

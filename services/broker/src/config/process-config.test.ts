@@ -81,7 +81,7 @@ describe('variables', () => {
   ])('%s… and %s name a listener and a mechanism', (prefix, scram) => {
     const config = read({
       KAFKA_NODE_ID: '1',
-      KAFKA_LISTENERS: 'PLAINTEXT://:1,SASL_HOST://:2',
+      KAFKA_LISTENERS: 'PLAINTEXT://127.0.0.1:1,SASL_HOST://:2',
       KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'PLAINTEXT:PLAINTEXT,SASL_HOST:SASL_PLAINTEXT',
       KAFKA_SASL_ENABLED_MECHANISMS: 'PLAIN,SCRAM-SHA-256',
       [`${prefix}PLAIN_SASL_JAAS_CONFIG`]: `${plain} user_a="b";`,
@@ -111,7 +111,7 @@ describe('JAAS files', () => {
   const environment = { KAFKA_OPTS: '-Dx=y -Djava.security.auth.login.config=/jaas.conf' };
   const listeners = {
     ...file,
-    listeners: 'PLAINTEXT://:1,A://:2,B://:3,C://:4',
+    listeners: 'PLAINTEXT://127.0.0.1:1,A://:2,B://:3,C://:4',
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,A:SASL_PLAINTEXT,B:SASL_PLAINTEXT,C:SASL_PLAINTEXT',
     'sasl.enabled.mechanisms': 'GSSAPI,PLAIN',
   };

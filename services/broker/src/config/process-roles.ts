@@ -1,6 +1,6 @@
 // Kafka's files name ZooKeeper servers or KRaft controllers. Coordinators take their place, at the same addresses.
 import { join } from 'node:path';
-import { type ConfigInput, cannotBeUsed, parseZooKeeperConnect } from '@naru/config';
+import { type ConfigInput, cannotBeUsed, isLoopback, parseZooKeeperConnect } from '@naru/config';
 import { parseEndpointUri } from '../metadata/endpoint.ts';
 import { itemsOf, type Rewritten, textOf } from './kafka-forms.ts';
 
@@ -27,8 +27,6 @@ const separately =
 
 /** Coordinators reach each other on a second port, which Kafka's file does not have. */
 const peerPortOffset = 1_000;
-
-const loopback = /^(localhost|127\.[\d.]+|\[::1\])$/;
 
 /** Derives `coordinator.connect` if it is not set. Throws `ConfigError` if that would lose a protection. */
 export function withCoordinators(input: ConfigInput, hostName?: string): ProcessRoles {
@@ -58,7 +56,7 @@ function isOwn({ id, host }: Voter, input: ConfigInput, hostName: string | undef
   if (id !== undefined) return id === Number(textOf(input, 'node.id') || textOf(input, 'broker.id') || Number.NaN);
   const uris = [...itemsOf(input, 'listeners'), ...itemsOf(input, 'advertised.listeners')];
   const names = [hostName, ...uris.map((uri) => parseEndpointUri(uri)?.address.host)];
-  return loopback.test(host) || names.some((name) => name && [host, host.split('.')[0]].includes(name));
+  return isLoopback(host) || names.some((name) => name && [host, host.split('.')[0]].includes(name));
 }
 
 function ofZooKeeper({ 'zookeeper.connect': connect, ...others }: ConfigInput): ProcessRoles {
@@ -136,13 +134,7 @@ function coordinatorOf(
     const fix = 'list every controller as id@host:port in controller.quorum.voters and set node.id';
     throw cannotBeUsed(key, `it does not say which controller this node is: ${fix}, or ${separately}`);
   }
-  const isLocal = voters.every(({ host }) => loopback.test(host));
-  if (!isLocal && textOf(input, 'authorizer.class.name') !== '') {
-    throw cannotBeUsed(
-      key,
-      `ACLs do not protect a coordinator, so anyone who reaches it could change them: ${separately}`,
-    );
-  }
+  const isLocal = voters.every(({ host }) => isLoopback(host));
   // The ids of coordinators begin at 1.
   const shift = voters.some(({ id }) => id === 0) ? 1 : 0;
   // Without ids, every node must derive the same ones, in whichever order it lists the addresses.

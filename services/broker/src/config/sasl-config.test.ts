@@ -5,7 +5,7 @@ import { type BrokerConfig, parseBrokerConfig } from './broker-config.ts';
 type Input = Readonly<Record<string, string>>;
 
 const common = {
-  listeners: 'CLIENTS://:9092,BROKERS://:9093',
+  listeners: 'CLIENTS://:9092,BROKERS://127.0.0.1:9093',
   'advertised.listeners': 'CLIENTS://b1:9092,BROKERS://b1:9093',
   'listener.security.protocol.map': 'CLIENTS:SASL_SSL,BROKERS:PLAINTEXT',
   'inter.broker.listener.name': 'BROKERS',

@@ -64,9 +64,14 @@ test.each(['coordinator.connect', 'zookeeper.connect'])('%s does not start a sec
 
 test('with ACLs, a single coordinator keeps its id and is private, and several are rejected', () => {
   const acls = { 'node.id': 2, 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
-  const { ownCoordinator } = parse({ ...acls, listeners, 'controller.quorum.voters': '2@b:9093' });
+  const { ownCoordinator } = parse({
+    ...acls,
+    listeners,
+    'network.trusted': true,
+    'controller.quorum.voters': '2@b:9093',
+  });
   expect(ownCoordinator?.settings).toMatchObject({ 'node.id': 2, 'listen.host': '127.0.0.1', 'client.port': 9093 });
-  expect(() => parse({ ...acls, ...ofThree })).toThrow('ACLs do not protect');
+  expect(() => parse({ ...acls, ...ofThree })).toThrow('start separate coordinators');
 });
 
 describe('the data directory in a container', () => {

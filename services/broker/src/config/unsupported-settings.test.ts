@@ -83,7 +83,6 @@ test.each([
 });
 
 test.each([
-  ['super.users', 'User:admin'],
   ['zookeeper.connect', ''],
   ['remote.log.storage.system.enable', 'false'],
   ['remote.log.storage.system.enable', 'true'],
@@ -190,8 +189,8 @@ test('settings of plug-ins and other vendors are ignored, misspelled ones are re
 });
 
 test('settings that tune TLS and SASL are ignored, those that enable them are rejected', () => {
-  const tuned = { 'ssl.protocol': 'TLSv1.3', 'sasl.kerberos.service.name': 'kafka', 'super.users': 'User:a' };
-  expect(parseBrokerConfig({ 'broker.id': 1, ...tuned }).remarks).toHaveLength(3);
+  const tuned = { 'ssl.protocol': 'TLSv1.3', 'sasl.kerberos.service.name': 'kafka' };
+  expect(parseBrokerConfig({ 'broker.id': 1, ...tuned }).remarks).toHaveLength(2);
   const requested = { 'ssl.keystore.location': 'x', 'listener.name.internal.sasl.login.class': 'y' };
   expect(() => parseBrokerConfig({ 'broker.id': 1, ...requested })).toThrow(/^2 settings cannot be used/);
   expect(() => parseBrokerConfig({ 'broker.id': 1, ...requested })).toThrow(

@@ -1,15 +1,23 @@
+import { ConfigError } from '@naru/config';
 import type { BrokerView, Console } from '@naru/console';
-import { HttpError, type HttpServer, jsonResponse, type Route, TrustedProxies } from '@naru/http';
+import { HttpError, type HttpServer, jsonResponse, proxyProblem, type Route, TrustedProxies } from '@naru/http';
 import type { Runtime } from '@naru/runtime';
 import type { Broker } from '../broker.ts';
 import { isSecured } from '../config/authorization-config.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { consoleModeOf } from '../config/console-mode.ts';
 import { HistoryCollector } from '../observability/history/history-collector.ts';
 import { Timeline } from '../observability/timeline/timeline.ts';
-import { consoleModeOf } from './console-mode.ts';
 import { ConsolePeers, serveRelayed } from './console-peers.ts';
 import { consoleSecurityOf } from './console-security.ts';
 import { viewOf } from './console-view.ts';
+
+/** Throws a `ConfigError` if `addConsole` could not use the settings. */
+export function checkConsole(config: BrokerConfig): void {
+  const problem = proxyProblem(config['console.trusted.proxies'] ?? []);
+  if (problem !== undefined) throw new ConfigError('console.trusted.proxies', `'console.trusted.proxies': ${problem}`);
+  consoleModeOf(config);
+}
 
 /**
  * Adds the timeline and the console to the HTTP port of a running broker. The console's code is loaded by its first

@@ -4,13 +4,13 @@ import { formatAddress } from '@naru/runtime';
 import { activityOf, ageOf, overdueText } from '../backup/status.ts';
 import type { Broker } from '../broker.ts';
 import { type BrokerConfig, brokerConfigDefinition } from '../config/broker-config.ts';
+import { consoleModeOf } from '../config/console-mode.ts';
 import { logConfigDefinition } from '../log/log-config.ts';
 import { addressOf, type Endpoint } from '../metadata/endpoint.ts';
 import { defaultBrokerConfig, type MetadataImage, settledFactorOf } from '../metadata/metadata-image.ts';
 import { minIsrFor } from '../metadata/partition-state.ts';
 import { decodeInternalRecord } from '../observability/internal-records.ts';
 import type { Timeline } from '../observability/timeline/timeline.ts';
-import { consoleModeOf } from './console-mode.ts';
 import type { ConsolePeers } from './console-peers.ts';
 
 /** No setting name has different meanings for brokers and topics, so one map holds both. */

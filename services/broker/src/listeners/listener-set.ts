@@ -84,6 +84,10 @@ export class ListenerSet {
     for (const listener of this.#listeners) listener.closeStalled(peers);
   }
 
+  closeDeletedUsers(): void {
+    for (const listener of this.#listeners) listener.closeDeletedUsers();
+  }
+
   /** Closes the connections of clients, and keeps the listeners for brokers. */
   async closeForClients(): Promise<void> {
     const forClients = this.#listeners.filter(({ name }) => !this.#options.brokers.isUsed(name));

@@ -107,6 +107,8 @@ export class SharedListener {
   #early: Connection[] = [];
   #listener: Listener | undefined;
   readonly #open = new Set<Connection>();
+  /** The open connections of a listener with SASL. */
+  readonly #sessions = new Map<Connection, ClientSession>();
   #servers: ProtocolServers | undefined;
   /** Undefined if the connection rate is not limited. */
   #rates: ConnectionRates | undefined;
@@ -141,6 +143,15 @@ export class SharedListener {
     for (const connection of own.size > 0 ? this.#open : []) {
       if (!own.has(formatAddress(connection.remote))) continue;
       this.#warn(connection, 'the client does not read its responses, and memory is short (response.read.timeout.ms)');
+      connection.destroy();
+    }
+  }
+
+  closeDeletedUsers(): void {
+    for (const [connection, { login, principal }] of this.#sessions) {
+      if (!login?.isDeleted) continue;
+      this.#sessions.delete(connection);
+      this.#reject(connection, `${principal} was deleted`);
       connection.destroy();
     }
   }
@@ -343,7 +354,9 @@ export class SharedListener {
       closesExpired,
       onRefused,
     });
+    this.#sessions.set(connection, session);
     const closed = (): void => {
+      this.#sessions.delete(connection);
       stop();
       onClose();
     };

@@ -2,6 +2,7 @@ import type { Logger } from '@naru/observability';
 import type { Clock, PeerCertificate, TlsSource } from '@naru/runtime';
 import {
   type CheckCertificate,
+  checkClientAuthorities,
   type ExpiryProblem,
   type OwnCertificate,
   RenewableTls,
@@ -29,6 +30,8 @@ export interface ListenerTlsOptions {
   readonly host: string;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Throws if changed settings must not be applied. */
+  readonly checkChange?: (settings: ListenerTlsSettings) => void;
 }
 
 /** The certificate of a TLS listener, and the mapping of client certificates to principals. */
@@ -45,7 +48,7 @@ export class ListenerTls {
     const { listener, settings } = options;
     this.listener = listener;
     this.#options = options;
-    checkAuthorities(settings);
+    checkClientAuthorities(settings);
     try {
       this.#mapping = parsePrincipalMapping(settings['ssl.principal.mapping.rules']);
     } catch (error) {
@@ -104,7 +107,8 @@ export class ListenerTls {
   #renew(values: ListenerTlsSettings, changed: string): readonly string[] {
     if (changed === this.#changed) return this.#tls.refresh();
     this.#changed = changed;
-    checkAuthorities(values);
+    checkClientAuthorities(values);
+    this.#options.checkChange?.(values);
     return this.#tls.replace(values);
   }
 
@@ -137,17 +141,6 @@ export class ListenerTls {
     if (authority === undefined) return;
     logger.warn({ listener, authority }, 'clients must trust this CA: the keystore does not lead to a known root');
   }
-}
-
-function checkAuthorities(settings: ListenerTlsSettings): void {
-  const asks = settings['ssl.client.auth'] !== undefined && settings['ssl.client.auth'] !== 'none';
-  if (!asks || settings['ssl.truststore.location'] || settings['ssl.truststore.certificates']) return;
-  const reason = 'without it, every certificate from a public CA would be accepted';
-  const cure = 'name a file with the CAs that sign your client certificates';
-  throw new SslError(
-    'ssl.truststore.location',
-    `'ssl.client.auth' needs 'ssl.truststore.location': ${cure}; ${reason}`,
-  );
 }
 
 function checkDates({ fromMs, untilMs }: OwnCertificate, listener: string, nowMs: number): void {

@@ -1,6 +1,7 @@
+import { isScramMechanism } from '@naru/kafka-protocol';
 import { sleep } from '@naru/runtime';
+import { signInListenerOf } from '../config/console-mode.ts';
 import type { ListenerSasl, SaslMechanism } from '../config/sasl-config.ts';
-import { signInListenerOf } from '../console/console-mode.ts';
 import { emptyImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { AuthenticationRules } from '../security/sasl/authenticator.ts';
@@ -34,7 +35,12 @@ export async function authenticationRules(context: BrokerContext): Promise<Reado
   ): AuthenticationRules => {
     const checkPlain = plainPasswords === undefined ? checkScram : checkListedPasswords(plainPasswords);
     const named = mechanisms.map((name) => [name, mechanismOf(name, listener, checkPlain)] as const);
-    return { ...limits, mechanisms: new Map(named) };
+    const isDeleted = (mechanism: string, user: string): boolean => {
+      const credentials = late.publisher?.image.users.get(user)?.credentials;
+      if (isScramMechanism(mechanism)) return !credentials?.has(mechanism);
+      return mechanism === 'PLAIN' && plainPasswords === undefined && !credentials?.size;
+    };
+    return { ...limits, mechanisms: new Map(named), isDeleted };
   };
   return new Map(Array.from(config.logins, ([listener, login]) => [listener, rulesOf(listener, login)]));
 }

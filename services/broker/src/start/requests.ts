@@ -198,6 +198,12 @@ export function serve(
     nowMs: () => runtime.clock.monotonicMs(),
   });
   listeners.serve(grpcHosts(context, serving, handlers, shared), kafka, rates);
+  const { publisher } = serving.cluster;
+  let { users } = publisher.image;
+  publisher.subscribe((image) => {
+    if (image.users !== users) listeners.closeDeletedUsers();
+    users = image.users;
+  });
   parts.started('client connections', () => {
     clientLimits.responses.close();
     return listeners.closeForClients();

@@ -1,6 +1,7 @@
 import { ConfigError, ProblemCollector } from '@naru/config';
 import { watchCertificates } from '@naru/coordinator-client';
-import { renewalIntervalMs, SslError } from '@naru/runtime/certificates';
+import { renewalIntervalMs, SslError, type SslValues } from '@naru/runtime/certificates';
+import { checkPorts } from '../config/broker-ports.ts';
 import { listenerOverrides, ofListener } from '../config/tls-config.ts';
 import { addressOf } from '../metadata/endpoint.ts';
 import { ListenerTls } from '../security/listener-tls.ts';
@@ -17,8 +18,13 @@ export function openListenerTls(context: BrokerContext): ReadonlyMap<string, Lis
   const opened = new Map<string, ListenerTls>();
   for (const [listener, settings] of config.listenerTls) {
     const host = addressOf({ endpoints: config.listening.advertised }, listener)?.host || network.hostName;
+    const checkChange = (changed: SslValues): void => {
+      if (settings['ssl.client.auth'] !== 'required' || changed['ssl.client.auth'] === 'required') return;
+      const optional = { ...settings, 'ssl.client.auth': 'requested' } as const;
+      checkPorts({ ...config, listenerTls: new Map(config.listenerTls).set(listener, optional) });
+    };
     try {
-      opened.set(listener, new ListenerTls({ listener, settings, host, clock: clock.host, logger }));
+      opened.set(listener, new ListenerTls({ listener, settings, host, clock: clock.host, logger, checkChange }));
     } catch (error) {
       if (!(error instanceof SslError)) throw error;
       problems.add([

@@ -1,4 +1,4 @@
-import { jsonResponse, type Route } from '@naru/http';
+import { jsonResponse, type Route, withheld } from '@naru/http';
 import {
   Conditions,
   type ConditionsOptions,
@@ -61,9 +61,12 @@ export function serveConditions(
   conditions.inspect('store-expires', { trouble: () => policy.problem });
   // The other conditions have metrics and alerts of their own.
   publishCondition(metrics, 'store-expires', () => policy.problem !== undefined);
-  const handle: Route['handle'] = () => {
+  const handle: Route['handle'] = ({ mayReadNames }) => {
     const ready = herder.round !== undefined;
-    return jsonResponse({ ready, conditions: conditions.report() }, ready ? 200 : 503);
+    const report = conditions
+      .report()
+      .map((each) => (each.name === 'store-expires' && !mayReadNames() ? { ...each, text: withheld } : each));
+    return jsonResponse({ ready, conditions: report }, ready ? 200 : 503);
   };
   rest.add([{ method: 'GET', path: '/readyz', isPublic: true, handle }]);
   return conditions;

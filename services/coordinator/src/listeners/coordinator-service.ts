@@ -17,6 +17,8 @@ import { type SessionServices, SessionStream } from './session-stream.ts';
 
 export interface ClientServices extends SessionServices {
   readonly hostId?: string;
+  /** The bind address, if other hosts on an untrusted network are admitted without authentication. */
+  readonly openHost?: string | undefined;
   /** The ids in the setting `members`. */
   readonly configuredIds?: readonly number[];
   /** The text of the condition `no-leader`. */
@@ -90,7 +92,7 @@ function allow(refusal: string | undefined): void {
 }
 
 export function statusOf(
-  { log, machine, hostId, configuredIds, trouble }: ClientServices,
+  { log, machine, hostId, openHost, configuredIds, trouble }: ClientServices,
   version: string,
 ): wire.StatusResponse {
   const status = log.status();
@@ -114,6 +116,7 @@ export function statusOf(
     trouble: trouble?.(),
     version,
     hostId,
+    openHost,
   };
 }
 

@@ -52,6 +52,7 @@ function useAclsInPlaintext({ operator }: Site): void {
     '--override=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   );
   operator.patchContainers('naru-broker', 'args/-', '--override=super.users=User:ANONYMOUS');
+  operator.patchContainers('naru-broker', 'args/-', '--override=network.trusted=true');
 }
 
 /** The steps that fill a heap end when they are refused, and fail if they never are. */

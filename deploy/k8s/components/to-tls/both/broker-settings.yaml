@@ -13,3 +13,4 @@
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: '--override=super.users=User:admin;User:ANONYMOUS'
+- {op: add, path: /spec/template/spec/containers/0/args/-, value: --override=network.trusted=true}

@@ -16,3 +16,4 @@ patches:
       name: naru-coordinator
     patch: |
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --override=port.unification=true}
+      - {op: add, path: /spec/template/spec/containers/0/args/-, value: --override=network.trusted=true}

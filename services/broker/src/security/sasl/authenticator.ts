@@ -1,6 +1,6 @@
 import { assert, type Clock, sleep, type Timers } from '@naru/runtime';
 import { type Principal, userPrincipal } from '../principal.ts';
-import type { Exchange, Mechanism, Refusal, Step } from './exchange.ts';
+import { type Exchange, type Mechanism, type Refusal, refused, type Step } from './exchange.ts';
 import { checkReauthentication, type SaslSession, sessionLifetimeMs } from './reauthentication.ts';
 
 /** The same message for every cause, so that it does not reveal whether the user exists. */
@@ -15,6 +15,8 @@ const overdueMsMax = 30_000;
 export interface AuthenticationRules {
   /** By name, in the order in which the mechanisms are advertised to clients. */
   readonly mechanisms: ReadonlyMap<string, Mechanism>;
+  /** Whether the cluster lacks the credential with which the user has authenticated. */
+  readonly isDeleted?: (mechanism: string, user: string) => boolean;
   /** `connections.max.reauth.ms`. With 0, a session lasts as long as its connection. */
   readonly validMsMax: number;
   /** `connection.failed.authentication.delay.ms`. */
@@ -82,6 +84,12 @@ export class Authenticator {
     return this.#isRefused;
   }
 
+  /** The client has authenticated, and its user has since been deleted. */
+  get isDeleted(): boolean {
+    const session = this.#session;
+    return session !== undefined && this.rules.isDeleted?.(session.mechanism, session.user) === true;
+  }
+
   /** Whether an exchange is in progress and is waiting for the client's next message. */
   get isUnderWay(): boolean {
     return this.#exchange !== undefined;
@@ -128,6 +136,8 @@ export class Authenticator {
     this.#isBusy = false;
     if (step.kind === 'challenge') return step;
     if (step.kind === 'refused') return this.#refuse(mechanism, step);
+    // The user may have been deleted during the exchange.
+    if (this.rules.isDeleted?.(mechanism, step.user)) return this.#refuse(mechanism, refused('the user was deleted'));
     this.#exchange = undefined;
     return this.#accept(mechanism, step);
   }
@@ -137,7 +147,7 @@ export class Authenticator {
     const lifetimeMs = sessionLifetimeMs(validMs, this.rules.validMsMax);
     const expiresMs = lifetimeMs === 0 ? Number.POSITIVE_INFINITY : clock.monotonicMs() + lifetimeMs;
     const principal = userPrincipal(user);
-    this.#session = { mechanism, principal, expiresMs };
+    this.#session = { mechanism, user, expiresMs };
     onAuthenticated(principal, lifetimeMs);
     return { kind: 'authenticated', token, validMs: lifetimeMs };
   }

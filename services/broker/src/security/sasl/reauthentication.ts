@@ -1,10 +1,9 @@
-import { type Principal, userPrincipal } from '../principal.ts';
 import { refused, type Step } from './exchange.ts';
 
 /** The result of a successful authentication. The client must re-authenticate before the session expires (KIP-368). */
 export interface SaslSession {
   readonly mechanism: string;
-  readonly principal: Principal;
+  readonly user: string;
   /** By the monotonic clock. */
   readonly expiresMs: number;
 }
@@ -19,6 +18,5 @@ export function sessionLifetimeMs(credentialMs: number | undefined, reauthMsMax:
 export function checkReauthentication(session: SaslSession | undefined, mechanism: string, step: Step): Step {
   if (step.kind !== 'authenticated' || session === undefined) return step;
   if (mechanism !== session.mechanism) return refused('the client re-authenticated with a different mechanism');
-  const isSame = userPrincipal(step.user) === session.principal;
-  return isSame ? step : refused('the client re-authenticated as another user');
+  return step.user === session.user ? step : refused('the client re-authenticated as another user');
 }

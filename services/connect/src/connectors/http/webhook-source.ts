@@ -1,6 +1,15 @@
 import { isUtf8 } from 'node:buffer';
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { HttpError, type HttpRequest, httpsPrefix, parseListeners, RestServer, restSettings } from '@naru/http';
+import { refuseOpenPorts } from '@naru/config';
+import {
+  apiPorts,
+  HttpError,
+  type HttpRequest,
+  httpsPrefix,
+  parseListeners,
+  RestServer,
+  restSettings,
+} from '@naru/http';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { type SourceConnector, source } from '../../api/connector.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
@@ -60,14 +69,24 @@ const recordsMax = 10_000;
 export const WebhookSource: SourceConnector = source({
   config: settings,
   prefixes: [httpsPrefix],
-  validate: (_, properties) =>
-    properties['transaction.boundary']?.toLowerCase() === 'interval'
-      ? { 'transaction.boundary': 'each sender would wait for the end of the interval: use poll' }
-      : {},
+  validate: (config, properties) => {
+    const credentials = [config['rest.users.file'], config['rest.bearer.token'], config['webhook.signature.secret']];
+    const hasUsers = credentials.some((one) => one !== undefined);
+    const open = problemOf(() =>
+      refuseOpenPorts(config, apiPorts(parseListeners(config.listeners, 0), properties, hasUsers)),
+    );
+    const waits = properties['transaction.boundary']?.toLowerCase() === 'interval';
+    return {
+      ...(open !== undefined && { listeners: open }),
+      ...(waits && { 'transaction.boundary': 'each sender would wait for the end of the interval: use poll' }),
+    };
+  },
   async *read({ config, properties, log, signal, clock }) {
     const inbox = new Inbox(config['webhook.max.pending.requests'], config['webhook.timeout.ms'], clock);
     const { timers } = createNodeRuntime();
-    const server = await RestServer.listen({ values: config, properties, defaultPort: 0, logger: log, timers });
+    const options = { values: config, properties, defaultPort: 0, logger: log, timers };
+    const routesAuthenticate = config['webhook.signature.secret'] !== undefined;
+    const server = await RestServer.listen({ ...options, routesAuthenticate });
     const handle = async (request: HttpRequest) => ({
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(await inbox.deliver(() => readRequest(request, config))),

@@ -420,7 +420,11 @@ export interface StatusResponse {
     | string
     | undefined;
   /** The request was held for `election`. A coordinator of an earlier release responds immediately. */
-  hasWaited?: boolean | undefined;
+  hasWaited?:
+    | boolean
+    | undefined;
+  /** The node's listen.host, if it admits other hosts without authentication and has not declared its network trusted. */
+  openHost?: string | undefined;
 }
 
 export interface NodeHealth {
@@ -3016,6 +3020,7 @@ function createBaseStatusResponse(): StatusResponse {
     health: undefined,
     hostId: undefined,
     hasWaited: undefined,
+    openHost: undefined,
   };
 }
 
@@ -3083,6 +3088,9 @@ export const StatusResponse: MessageFns<StatusResponse> = {
     }
     if (message.hasWaited !== undefined) {
       writer.uint32(168).bool(message.hasWaited);
+    }
+    if (message.openHost !== undefined) {
+      writer.uint32(178).string(message.openHost);
     }
     return writer;
   },
@@ -3266,6 +3274,14 @@ export const StatusResponse: MessageFns<StatusResponse> = {
             }
 
             message.hasWaited = reader.bool();
+            continue;
+          }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.openHost = reader.string();
             continue;
           }
         }

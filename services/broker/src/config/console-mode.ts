@@ -1,7 +1,11 @@
-import { ConfigError } from '@naru/config';
-import { isLoopback, proxyProblem } from '@naru/http';
-import { isSecured } from '../config/authorization-config.ts';
-import type { BrokerConfig } from '../config/broker-config.ts';
+import { ConfigError, type ConfigValues, isLoopback } from '@naru/config';
+import { isSecured, type SecurityConfig } from './authorization-config.ts';
+import type { httpSettings } from './settings/monitoring-settings.ts';
+import type { ListenerTlsValues } from './tls-config.ts';
+
+export interface ConsoleConfig extends ConfigValues<typeof httpSettings>, SecurityConfig {
+  readonly listenerTls: ReadonlyMap<string, ListenerTlsValues>;
+}
 
 export type ConsoleMode =
   | { readonly kind: 'disabled'; readonly reason: string }
@@ -14,9 +18,7 @@ export type ConsoleMode =
  * Without authentication, the console must be enabled explicitly if it would expose records to other machines or bypass
  * the security of the listeners. Throws `ConfigError`.
  */
-export function consoleModeOf(config: BrokerConfig): ConsoleMode {
-  const problem = proxyProblem(config['console.trusted.proxies'] ?? []);
-  if (problem !== undefined) throw new ConfigError('console.trusted.proxies', `'console.trusted.proxies': ${problem}`);
+export function consoleModeOf(config: ConsoleConfig): ConsoleMode {
   const isEnabled = config['console.enable'];
   if (isEnabled === false) return { kind: 'disabled', reason: 'console.enable is false' };
   const listener = config['console.authentication.enable'] ? listenerOf(config) : undefined;
@@ -28,7 +30,7 @@ export function consoleModeOf(config: BrokerConfig): ConsoleMode {
   return { kind: 'disabled', reason: `${risk}, and users cannot sign in. ${fix}` };
 }
 
-function listenerOf(config: BrokerConfig): string | undefined {
+function listenerOf(config: ConsoleConfig): string | undefined {
   const { 'console.listener.name': given, logins } = config;
   const name = signInListenerOf(config);
   if (name === undefined || logins.has(name)) return name;
@@ -42,7 +44,7 @@ export function signInListenerOf({
   'console.enable': isEnabled,
   logins,
   listenerTls,
-}: BrokerConfig): string | undefined {
+}: ConsoleConfig): string | undefined {
   if (given) return given.toUpperCase();
   const names = [...logins.keys()];
   // By default, a password alone must not grant the access for which a listener also requires a certificate.

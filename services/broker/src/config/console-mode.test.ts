@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { parseBrokerConfig } from '../config/broker-config.ts';
+import { parseBrokerConfig } from './broker-config.ts';
 import { consoleModeOf } from './console-mode.ts';
 
 const modeOf = (settings: object) =>
-  consoleModeOf(parseBrokerConfig({ 'broker.id': 1, 'log.dirs': '/data', 'coordinator.connect': 'a:1', ...settings }));
+  consoleModeOf(parseBrokerConfig({ 'broker.id': 1, 'log.dirs': '/data', 'network.trusted': true, ...settings }));
 const acls = { 'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer', 'super.users': 'User:ANONYMOUS' };
 const sasl = { listeners: 'PLAINTEXT://a:1,SASL_PLAINTEXT://a:2', 'sasl.enabled.mechanisms': 'SCRAM-SHA-256' };
 const withCertificates = {

@@ -1,11 +1,13 @@
 import { expect, test } from 'vitest';
-import { isLoopback } from './own-name.ts';
+import { isLoopback } from './open-ports.ts';
 
 test.each([
   ['localhost', true],
   ['127.0.0.1', true],
   ['::ffff:127.0.0.5', true],
   ['::1', true],
+  ['[::1]', true],
+  ['127.example.com', false],
   ['', false],
   ['0.0.0.0', false],
   ['::', false],
