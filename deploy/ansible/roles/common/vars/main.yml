@@ -13,3 +13,6 @@ cluster_tool_options: >-
   {{ hostvars[host].advertised_host | default(host) }}:{{ 9092 if security_found | int < 4 else 9095 }}
   {{- '' if loop.last else ',' }}
   {%- endfor %}{{ '' if security_found | int < 4 else ' --command-config /etc/naru/tools.properties' }}
+
+# Whether the REST API of Connect needs a password, and its metrics the token, even in a plaintext cluster.
+connect_has_password: "{{ naru_version is version('0.10.0', '>=') }}"

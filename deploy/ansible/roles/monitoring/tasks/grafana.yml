@@ -48,21 +48,7 @@
   ansible.builtin.meta: flush_handlers
 
 - name: Install Grafana
+  ansible.builtin.include_tasks: program.yml
   when: monitoring_owns_grafana | bool
-  block:
-    - name: Install the program
-      ansible.builtin.include_tasks: program.yml
-      vars:
-        monitoring_name: grafana
-
-    # A plaintext cluster has no other secrets, and therefore does not have this file yet.
-    - name: Keep the password out of git
-      ansible.builtin.lineinfile:
-        path: "{{ security_dir }}/.gitignore"
-        line: /*-password
-        create: true
-        mode: "0600"
-      delegate_to: localhost
-      become: false
-      vars:
-        ansible_become: false
+  vars:
+    monitoring_name: grafana

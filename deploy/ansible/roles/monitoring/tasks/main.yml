@@ -59,7 +59,7 @@
 
 - name: Install the token for the metrics
   ansible.builtin.include_tasks: token.yml
-  when: monitoring_has_token | bool
+  when: monitoring_needs_token | bool
 
 - name: Write the entries for the configuration of the existing Prometheus
   ansible.builtin.template:
@@ -87,8 +87,9 @@
           else 'the existing installation was not changed and does NOT monitor the cluster yet. Add the entries in '
             ~ monitoring_home ~ '/additions.yml to its configuration, and reload it.' }}
       - >-
-        Grafana: {{ 'http://' ~ advertised_host ~ ':3000, user admin, initial password in ' ~ security_dir
-          ~ '/grafana-password' if monitoring_owns_grafana | bool
+        Grafana: {{ 'http://' ~ ('127.0.0.1' if monitoring_has_token | bool else advertised_host)
+          ~ ':3000, user admin, initial password in ' ~ security_dir ~ '/grafana-password'
+          if monitoring_owns_grafana | bool
           else 'not installed by this playbook. The dashboards are provisioned in /etc/grafana/provisioning.' }}
       - >-
         Alerts: {{ 'sent to your own Alertmanager. For alert_webhook_url, add ' ~ monitoring_alertmanager

@@ -19,6 +19,8 @@ monitoring_has_other_alerting: >-
 # Whether the nodes name topics and groups only to a client that has the token.
 monitoring_has_token: >-
   {{ naru_hosts | map('extract', hostvars) | map(attribute='monitoring_token.rc', default=1) | min == 0 }}
+monitoring_needs_token: >-
+  {{ monitoring_has_token | bool or groups.connect | default([]) | length > 0 and connect_has_password | bool }}
 monitoring_authorization: "authorization: {credentials_file: {{ monitoring_home }}/naru.token}"
 
 # The programs that program.yml installs. Each command is relative to the unpacked archive.

@@ -55,6 +55,7 @@
       /ca.key
       /client.properties
       /librdkafka.properties
+      /metrics-token
       /password
       /*-password
     create: true

@@ -28,21 +28,41 @@
     mode: u=rwX,go=rX
   when: service_has_plugins | bool and not ansible_check_mode
 
-- name: Copy the certificates, the user of the REST API and the token for the metrics
+- name: Copy the certificates
   ansible.builtin.copy:
     content: "{{ contents[item] }}\n"
     dest: "{{ service_dir }}/{{ item }}"
     group: "{{ service_user }}"
     mode: "0640"
-  loop: [ca.pem, service.pem, users.properties, metrics.token]
+  loop: [ca.pem, service.pem]
   when: service_is_secured | bool and (not ansible_check_mode or security_certificates is not changed)
   diff: false
   vars:
     contents:
       ca.pem: "{{ lookup('ansible.builtin.file', security_dir ~ '/ca.pem') }}"
       service.pem: "{{ lookup('ansible.builtin.file', security_dir ~ '/' ~ service_kind ~ '.pem') }}"
+
+- name: Copy the user of the REST API and the token for the metrics
+  ansible.builtin.copy:
+    content: "{{ contents[item] }}\n"
+    dest: "{{ service_dir }}/{{ item }}"
+    group: "{{ service_user }}"
+    mode: "0640"
+  loop: [users.properties, metrics.token]
+  when: service_has_password | bool and not (ansible_check_mode and security_certificates | default({}) is changed)
+  diff: false
+  register: service_credentials
+  vars:
+    contents:
       users.properties: admin={{ service_rest_password }}
       metrics.token: "{{ metrics_token }}"
+
+- name: Report the new credentials of a plaintext service # noqa: no-handler
+  ansible.builtin.debug:
+    msg: >-
+      The REST API needs the user admin, with the password in {{ security_dir }}/{{ service_kind }}-rest-password.
+      If you use monitoring.yml, run it again, so that Prometheus receives the metrics of connectors.
+  when: service_credentials is changed and not service_is_secured | bool
 
 - name: Write the settings
   ansible.builtin.template:

@@ -20,6 +20,12 @@ service_protected_settings: >-
 service_info: "{{ naru_services[service_kind] }}"
 service_user: naru-{{ service_kind }}
 service_dir: /etc/naru-{{ service_kind }}
+service_own_settings: "{{ (connect_settings if service_kind == 'connect' else schema_registry_settings) or {} }}"
+# Connectors can read the files and secrets of a worker, so only the inventory may declare its network trusted.
+service_has_password: >-
+  {{ service_is_secured | bool or service_kind == 'connect' and connect_has_password | bool
+     and not service_own_settings.get('network.trusted', false) | bool
+     and service_own_settings.get('listeners.https.ssl.client.auth') != 'required' }}
 service_has_plugins: "{{ service_kind == 'connect' and connect_plugins != '' }}"
 # A lookup creates its file if that does not exist.
 service_password: "{{ lookup('stored_password', security_dir ~ '/' ~ service_kind ~ '-password') }}"
