@@ -43,7 +43,6 @@ const broker = (id: number): Settings => ({
   'coordinator.connect': ids.map((each) => `localhost:${port(2181, each)}`).join(','),
   'metrics.port': port(9404, id),
   'default.replication.factor': 3,
-  'min.insync.replicas': 2,
 });
 
 const commandOf = (release: Release): string => join(checkOutRelease(release), 'bin/naru');
@@ -109,10 +108,12 @@ test.skipIf(!hasReleases).each(upgraded)(
     const earlier = commandOf(release);
     // Otherwise six nodes would each build the bundle of the release.
     await run(earlier, ['--version'], { timeoutMs: 120_000 });
+    // The default of the minimum changes during the upgrade from this release.
+    const minInSync = release.version === '0.9.1' ? {} : { 'min.insync.replicas': 2 };
     const restartHost = (id: number, signal: 'SIGTERM' | 'SIGKILL', command?: string) =>
       Promise.all([
         nodes.restart('coordinator', id, coordinator(id), signal, command),
-        nodes.restart('broker', id, broker(id), signal, command),
+        nodes.restart('broker', id, { ...broker(id), ...minInSync }, signal, command),
       ]);
     await Promise.all(ids.map((id) => restartHost(id, 'SIGTERM', earlier)));
     await using client = new Client({ bootstrapServers: ids.map((id) => `localhost:${port(9092, id)}`).join(',') });
