@@ -4,7 +4,7 @@ import { readAll } from '../workload.ts';
 
 export const topic = 'events';
 
-/** One partition, whose replicas are in the order of their ids. Each record has a batch of its own. */
+/** One partition, whose leader may write alone. Its replicas are in the order of their ids. Each record is a batch. */
 export async function electionStage(
   configs: Record<string, string> = {},
   { brokerConfig = {}, replicas = [1, 2, 3] } = {},
@@ -16,7 +16,7 @@ export async function electionStage(
   await sim.complete(
     client()
       .admin()
-      .createTopics([{ name: topic, assignments: [replicas], configs }])
+      .createTopics([{ name: topic, assignments: [replicas], configs: { 'min.insync.replicas': 1, ...configs } }])
       .orThrow(),
   );
   await cluster.untilLed(topic, 0);
