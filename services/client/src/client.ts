@@ -7,6 +7,7 @@ import { type CloseOptions, closeInOrder } from './closing.ts';
 import { parseBootstrapServers } from './cluster/addresses.ts';
 import { type ClientMemory, emptyMemory } from './cluster/client-memory.ts';
 import { Cluster } from './cluster/cluster.ts';
+import type { OnIsolation } from './cluster/metadata-source.ts';
 import type { KnownProtocols } from './cluster/transport.ts';
 import {
   type CommonConfig,
@@ -57,6 +58,8 @@ export interface ClientOptions extends ProducerConfigInput, ConsumerConfigInput 
   readonly runtime?: Pick<Runtime, 'clock' | 'timers' | 'random' | 'network'> | undefined;
   /** Treats the settings as Kafka's command-line tools do. @internal */
   readonly isTool?: boolean | undefined;
+  /** Lets admins use the metadata of an isolated broker if no other broker responds. @internal */
+  readonly inspects?: boolean | undefined;
 }
 
 /**
@@ -96,6 +99,7 @@ export class Client {
   readonly #logger: ClientLogger;
   readonly #review: SettingsReview;
   readonly #isTool: boolean;
+  readonly #inspects: boolean;
   readonly #protocols: KnownProtocols = new Map();
   readonly #open = new Set<{ close(options?: CloseOptions): Promise<void> }>();
   readonly #lifetime: Lifetime;
@@ -106,7 +110,7 @@ export class Client {
 
   constructor(options: ClientOptions) {
     // JavaScript callers may leave the options out.
-    const { logger, runtime, isTool = false, ...given }: Partial<ClientOptions> = options ?? {};
+    const { logger, runtime, isTool = false, inspects = false, ...given }: Partial<ClientOptions> = options ?? {};
     mustBe(options === undefined || isObject(options), "Client takes settings: { bootstrapServers: 'localhost:9092' }");
     // The SDK uses neither the disk nor the stores of a runtime.
     this.#runtime = (runtime as Runtime | undefined) ?? createClientRuntime();
@@ -115,6 +119,7 @@ export class Client {
     this.#sends = new ClientSends(this.#runtime.timers);
     this.#review = new SettingsReview(this.#logger);
     this.#isTool = isTool;
+    this.#inspects = inspects;
     const settings = this.#used(undefined, given);
     const servers = parseCommonConfig(settings)['bootstrap.servers'];
     // If the client has no bootstrap servers, each producer, consumer and admin must specify them.
@@ -181,7 +186,7 @@ export class Client {
     this.#review.log('consumer', settings, this.#settings);
     const strategy = this.#review.availableAssignors(parsed['partition.assignment.strategy'], assignors);
     const config = { ...parsed, 'partition.assignment.strategy': strategy };
-    const cluster = this.#cluster(config);
+    const cluster = this.#cluster(config, 'read');
     let letters: Producer | undefined;
     const deadLetterTo = (topic: string): DeadLetterWriter<K, V> => {
       letters ??= this.#letterProducer(settings, cluster);
@@ -247,13 +252,13 @@ export class Client {
     const settings = this.#used('admin', options);
     const config = parseAdminConfig(this.#settings, settings);
     this.#review.log('admin', settings, this.#settings);
-    const cluster = this.#cluster(config);
+    const cluster = this.#cluster(config, this.#inspects ? 'inspect' : 'refuse');
     return this.#opened(new Admin(cluster), cluster);
   }
 
   /** Creates a reader of undecoded batches. @internal */
   batchFetcher(): BatchFetcher {
-    const cluster = this.#cluster(parseAdminConfig(this.#settings, {}));
+    const cluster = this.#cluster(parseAdminConfig(this.#settings, {}), 'read');
     return this.#opened(new BatchFetcher(cluster), cluster);
   }
 
@@ -335,9 +340,13 @@ export class Client {
     return this.#isTool ? this.#review.forTool(kind, settings) : settings;
   }
 
-  #cluster(config: CommonConfig): Cluster {
+  #cluster(config: CommonConfig, onIsolation?: OnIsolation): Cluster {
     if (this.#open.size === 0) this.#memory = emptyMemory(this.#runtime.clock.monotonicMs());
-    return new Cluster(this.#runtime, config, this.#logger, this.#protocols, this.#memory);
+    return new Cluster(this.#runtime, config, this.#logger, {
+      protocols: this.#protocols,
+      memory: this.#memory,
+      onIsolation,
+    });
   }
 
   #opened<Part extends { close(options?: CloseOptions): Promise<void> }>(part: Part, cluster: Cluster): Part {

@@ -61,6 +61,7 @@ export class ClusterAccess {
       ...(this.#credentials && { sasl: this.#credentials }),
       // Errors are reported in the response.
       logger: false,
+      inspects: true,
       runtime: this.#runtime,
     });
     return this.#client;

@@ -47,5 +47,7 @@ export const metadata = defineApi({
     }),
     clusterAuthorizedOperations: int32({ versions: '8-10', default: noAuthorizedOperations }),
     errorCode: int16({ versions: '13+', default: 0 }),
+    /** Naru's own tag: the broker is isolated, and the response only names the other brokers. */
+    isIsolated: bool({ versions: '9+', tag: 10_000, default: false }),
   },
 });

@@ -16,8 +16,12 @@ export interface MetadataSyncOptions {
 const coordinatorsMsMax = 50;
 const roundMsMax = 1_000;
 
+/** Decides whether the caller can do without the brokers that have not responded, or that have later metadata. */
+type IsEnough = (missing: readonly number[]) => Promise<boolean>;
+
 interface Caller {
   readonly brokerIds: readonly number[];
+  readonly isEnough: IsEnough | undefined;
   readonly resolve: (hasCaughtUp: boolean) => void;
 }
 
@@ -55,10 +59,10 @@ export class MetadataSync {
    * Resolves with true once this broker has all metadata that these brokers had at the time of the call, or with false
    * after a timeout.
    */
-  catchUpWith(brokerIds: readonly number[]): Promise<boolean> {
+  catchUpWith(brokerIds: readonly number[], isEnough?: IsEnough): Promise<boolean> {
     if (this.#isClosed) return Promise.resolve(false);
     return new Promise((resolve) => {
-      this.#nextCallers.push({ brokerIds, resolve });
+      this.#nextCallers.push({ brokerIds, isEnough, resolve });
       this.#options.turnEnd.schedule(this.#startRound);
     });
   }
@@ -98,6 +102,10 @@ export class MetadataSync {
         if (hasCaughtUp) missing.delete(brokerId);
         for (const caller of round.callers) {
           if (!caller.brokerIds.some((id) => missing.has(id))) this.#settle(round, caller, true);
+          else {
+            const own = caller.brokerIds.filter((id) => missing.has(id));
+            void caller.isEnough?.(own).then((isEnough) => isEnough && this.#settle(round, caller, true));
+          }
         }
       });
     }
@@ -120,7 +128,7 @@ export class MetadataSync {
   }
 
   #settle(round: Round, caller: Caller, hasCaughtUp: boolean): void {
-    round.callers.delete(caller);
+    if (!round.callers.delete(caller)) return;
     caller.resolve(hasCaughtUp);
     if (round.callers.size > 0) return;
     for (const timer of round.timers) timer.cancel();

@@ -5,9 +5,11 @@ import { authenticationFailedMessage } from '../security/sasl/authenticator.ts';
 import { nothing } from './authorization/required-acls.ts';
 import { defineApi } from './define-api.ts';
 import { smallCost } from './limits/request-costs.ts';
+import { ofBroker } from './response-source.ts';
 
 export const authenticateApi = defineApi(brokerMethods.authenticate, {
   cost: smallCost,
+  source: ofBroker,
   // Authentication requires no permission.
   rule: {
     needs: nothing,

@@ -12,6 +12,7 @@ import type { KafkaDependencies } from './kafka/kafka-dependencies.ts';
 import { unexpected } from './kafka/unexpected-error.ts';
 import type { Admission } from './limits/growth.ts';
 import type { RequestDependencies } from './request-dependencies.ts';
+import { fromCoordinator, IsolatedError, notCoordinator, type Source, unlessIsolated } from './response-source.ts';
 
 /** `variant` describes how a request in Kafka's protocol differs from the gRPC request. */
 export type Handler<Request, Response, Variant> = (
@@ -32,6 +33,8 @@ interface Declaration<Request, Response, Variant> {
   readonly cost: number;
   /** Set if the response has the full state of an item each time the request names it. */
   readonly limitsRepeats?: true;
+  /** The state from which the response comes; default: the metadata. */
+  readonly source?: (request: Request) => Source;
   readonly rule: Rule<Request, Response>;
   /** Required if the request creates state that outlasts it. Runs after the rule. */
   readonly admit?: Admission<Request>;
@@ -58,7 +61,10 @@ interface TranslationOptions {
   readonly onError?: (deps: KafkaDependencies) => ErrorHandler;
 }
 
-/** An API that brokers serve to clients. Its `call` applies the rule, runs the handler and writes the audit log. */
+/**
+ * An API that brokers serve to clients. Its `call` applies the rule, runs the handler, confirms that the response is
+ * current, and writes the audit log.
+ */
 export interface ClientApi<Request = unknown, Response = unknown, Variant = never>
   extends Omit<Declaration<Request, Response, Variant>, 'handle'> {
   readonly method: UnaryMethod<Request, Response>;
@@ -83,17 +89,30 @@ export function defineApi<Request, Response, Variant = never>(
   method: UnaryMethod<Request, Response>,
   { handle, ...declared }: Declaration<NoInfer<Request>, NoInfer<Response>, Variant>,
 ): ClientApi<Request, Response, Variant> {
-  const { rule, admit, audit, cost } = declared;
+  const { rule, admit, audit, cost, source: sourceOf } = declared;
   const { needs } = rule;
   const name = method.path.slice(method.path.lastIndexOf('/') + 1);
   const call: Handler<Request, Response, Variant> = (deps, request, caller, variant) => {
     const access = new Access(deps.authorizer, caller, deps.scheduler);
+    const source = sourceOf?.(request) ?? 'metadata';
     const serve = (admitted: Request): Awaitable<Response> =>
       mapAwaitable(handle(deps, admitted, caller, variant), (response) => inOwnTurn(deps, response));
-    const result = rule.apply(access, request, (allowed) => {
+    const serveAdmitted = (allowed: Request): Awaitable<Response> => {
       const refusal = admit?.(deps, allowed, caller);
       return refusal ? rule.apply(new RefusedAccess(deps.authorizer, caller, refusal), allowed, serve) : serve(allowed);
-    });
+    };
+    const respond = (): Awaitable<Response> => rule.apply(access, request, serveAdmitted);
+    const refuseAsReplaced = (): Awaitable<Response> =>
+      rule.apply(new RefusedAccess(deps.authorizer, caller, notCoordinator), request, () => {
+        throw new IsolatedError(deps);
+      });
+    // The ACLs are metadata too, so a denial is confirmed like any other response.
+    const result =
+      source === 'broker'
+        ? respond()
+        : source === 'metadata'
+          ? unlessIsolated(deps, caller, respond)
+          : fromCoordinator(deps, caller, source, respond, refuseAsReplaced);
     const log = deps.audit;
     if (audit === 'none' || log === undefined) return result;
     return mapAwaitable(result, (response) => {

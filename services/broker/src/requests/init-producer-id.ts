@@ -6,6 +6,7 @@ import { type Need, need } from './authorization/required-acls.ts';
 import { defineApi } from './define-api.ts';
 import { admitTransactionalId } from './limits/growth.ts';
 import { smallCost } from './limits/request-costs.ts';
+import { ofTransaction } from './response-source.ts';
 import type { TransactionDependencies } from './transactions/transaction-dependencies.ts';
 
 const none = -1;
@@ -18,6 +19,7 @@ const transactional: Need = { ...need('write', 'transactional-id'), when: 'with 
 
 export const initProducerIdApi = defineApi(brokerMethods.initProducerId, {
   cost: smallCost,
+  source: (request) => (request.transactionalId === '' ? 'metadata' : ofTransaction(request)),
   rule: {
     needs: [idempotent, transactional],
     apply: (access, request, handle) => {

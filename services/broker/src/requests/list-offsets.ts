@@ -14,6 +14,7 @@ import { isolationOf } from './isolation.ts';
 import type { KafkaCaller } from './kafka/kafka-api.ts';
 import type { KafkaDependencies } from './kafka/kafka-dependencies.ts';
 import { smallCost } from './limits/request-costs.ts';
+import { ofBroker } from './response-source.ts';
 
 /** Timestamps with a special meaning, as in Kafka's protocol. */
 const latest = -1;
@@ -37,6 +38,7 @@ type KafkaResponse = ResponseOf<typeof apis.listOffsets>;
 
 export const listOffsetsApi = defineApi(brokerMethods.listOffsets, {
   cost: smallCost,
+  source: ofBroker,
   rule: eachItem([need('describe', 'topic')], {
     of: ['partitions', 'partitions'],
     resources: ({ topic }) => ({ topic }),

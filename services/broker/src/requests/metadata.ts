@@ -16,8 +16,10 @@ import { clusterOperations, topicOperations } from './kafka/authorized-operation
 import type { KafkaCaller } from './kafka/kafka-api.ts';
 import type { KafkaDependencies } from './kafka/kafka-dependencies.ts';
 import { createMissing } from './kafka/metadata/auto-create-topics.ts';
+import { redirection } from './kafka/metadata/redirection.ts';
 import { wireTopicId } from './kafka/wire-values.ts';
 import { largeCost } from './limits/request-costs.ts';
+import { IsolatedError, ofBroker } from './response-source.ts';
 
 const named: Rule<broker.MetadataRequest, broker.MetadataResponse> = eachItem([need('describe', 'topic')], {
   of: ['topics', 'topics'],
@@ -33,6 +35,7 @@ type RequestedTopic = NonNullable<KafkaRequest['topics']>[number];
 
 export const metadataApi = defineApi(brokerMethods.metadata, {
   cost: largeCost,
+  source: ofBroker,
   // A list of all topics omits the topics that the client may not describe.
   rule: {
     needs: named.needs,
@@ -44,7 +47,15 @@ export const metadataApi = defineApi(brokerMethods.metadata, {
     },
   },
   admit: ({ memory }, _, caller) => void memory.noteClient(caller),
-  handle: ({ admin }, request, { listener }) => metadata(admin, request, listener),
+  handle: (deps, request, caller) =>
+    mapAwaitable(deps.currency.check(), (currency) => {
+      caller.isInspecting = request.inspects === true && currency !== 'current';
+      if (currency === 'isolated' && !request.acceptsOutdated) throw new IsolatedError(deps);
+      const response = metadata(deps.admin, request, caller.listener);
+      return currency === 'current'
+        ? response
+        : { ...response, mayBeOutdated: true, isIsolated: currency === 'isolated' };
+    }),
   audit: 'none',
 }).withKafka(
   apis.metadata,
@@ -150,6 +161,10 @@ async function translate(
   caller: KafkaCaller,
 ): Promise<KafkaResponse> {
   const { publisher } = deps.admin;
+  if ((await deps.currency.check()) === 'isolated') {
+    const known = metadata(deps.admin, { topics: [], allTopics: false }, caller.listener);
+    return redirection(deps, known, request, version, caller);
+  }
   const access = new Access(deps.authorizer, caller);
   const { topics } = request;
   const isAll = topics === null || (version === 0 && topics.length === 0);

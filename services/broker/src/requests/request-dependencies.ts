@@ -5,6 +5,7 @@ import type { TurnScheduler } from '@naru/runtime';
 import type { BackupAdministration } from '../backup/administration.ts';
 import type { MemoryBudget } from '../memory/budget.ts';
 import type { ProducerIds } from '../metadata/producer-ids.ts';
+import type { MetadataCurrency } from '../replication/metadata-currency.ts';
 import type { ScheduleCoordinator } from '../schedules/schedule-coordinator.ts';
 import type { AuditLog } from '../security/audit-log.ts';
 import type { Authorizer } from '../security/authorizer.ts';
@@ -30,6 +31,7 @@ export interface RequestDependencies {
   /** Undefined if users cannot sign in. */
   readonly signIn: SignIn | undefined;
   readonly memory: MemoryBudget;
+  readonly currency: Pick<MetadataCurrency, 'check'>;
   readonly quotas: ClientQuotas;
   readonly scheduler: TurnScheduler;
   readonly produce: ProduceHandler;

@@ -7,12 +7,14 @@ import { need } from './authorization/required-acls.ts';
 import { defineApi } from './define-api.ts';
 import { noError, type WireError, wireError } from './groups/group-dependencies.ts';
 import { largeCost, smallCost } from './limits/request-costs.ts';
+import { ofSchedules } from './response-source.ts';
 
 const limits = { changes: 1_000, sends: 16, senderLength: 64, listed: 1_000 };
 const describeTopic = [need('describe', 'topic')];
 
 export const alterSchedulesApi = defineApi(scheduleMethods.alterSchedules, {
   cost: largeCost,
+  source: ofSchedules,
   rule: wholeRequest([need('write', 'topic')], ({ topic }) => ({ topic }), notAltered),
   handle: async ({ schedules }, request, caller) => {
     const problem = problemOf(request);
@@ -24,6 +26,7 @@ export const alterSchedulesApi = defineApi(scheduleMethods.alterSchedules, {
 
 export const listSchedulesApi = defineApi(scheduleMethods.listSchedules, {
   cost: largeCost,
+  source: ofSchedules,
   rule: wholeRequest([need('read', 'topic')], ({ topic }) => ({ topic }), notListed),
   handle: async ({ schedules }, request, caller) => {
     if (request.maxRecords < 1 || request.maxRecords > limits.listed || !cursorPattern.test(request.after)) {
@@ -57,6 +60,7 @@ export const describeSchedulesApi = defineApi(scheduleMethods.describeSchedules,
 
 export const clearScheduleLossesApi = defineApi(scheduleMethods.clearScheduleLosses, {
   cost: smallCost,
+  source: ofSchedules,
   rule: wholeRequest([need('write', 'topic')], ({ topic }) => ({ topic }), fieldsOf),
   handle: async ({ schedules }, { topic }, caller) => {
     const refusal = await schedules.clearLosses(topic, caller);

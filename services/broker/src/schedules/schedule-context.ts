@@ -5,6 +5,7 @@ import type { LogConfig } from '../log/log-config.ts';
 import type { MemoryBudget } from '../memory/budget.ts';
 import type { TopicImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import type { LeaderConfirmation } from '../replication/leader-confirmation.ts';
 import type { PeerChannels } from '../replication/peer-channels.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Authorizer } from '../security/authorizer.ts';
@@ -27,6 +28,7 @@ export interface ScheduleContext {
   readonly logger: Logger;
   readonly publisher: MetadataPublisher;
   readonly replicas: ReplicaManager;
+  readonly leaders: LeaderConfirmation;
   readonly peers: PeerChannels;
   readonly memory: MemoryBudget;
   readonly authorizer: Authorizer;

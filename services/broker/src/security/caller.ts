@@ -18,6 +18,8 @@ export interface Caller {
   readonly connectedMs?: number;
   /** Whether a broker has opened the connection on behalf of the principal. See `requests/delegation.ts`. */
   readonly isDelegated?: boolean;
+  /** Whether the client examines this broker, and knows that its metadata may be outdated. Metadata sets this. */
+  isInspecting?: boolean;
 }
 
 /** The client at the other end of a connection. Both protocols use it. */

@@ -68,7 +68,7 @@ export function coordinateGroups(
   registerGroupMetrics(metrics, coordinator);
   context.health.conditions.inspect('group-too-large', oversizedGroups(coordinator));
   context.health.conditions.inspect('idle-groups-removed', removedGroups(coordinator.idleGroups));
-  return { coordinator, lookup, leaders, brokerId: config['broker.id'] };
+  return { coordinator, lookup, brokerId: config['broker.id'] };
 }
 
 function registerGroupMetrics(metrics: Metrics, coordinator: GroupCoordinator): void {

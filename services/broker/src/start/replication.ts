@@ -7,6 +7,7 @@ import type { LogManager } from '../log/log-manager.ts';
 import { PartitionStateWriter } from '../metadata/partition-state-writer.ts';
 import { UpgradeWait } from '../metadata/upgrade-wait.ts';
 import { LeaderConfirmation } from '../replication/leader-confirmation.ts';
+import { MetadataCurrency } from '../replication/metadata-currency.ts';
 import { MetadataSync } from '../replication/metadata-sync.ts';
 import { PeerChannels } from '../replication/peer-channels.ts';
 import { CleanupWitnesses } from '../replication/removal/cleanup-witnesses.ts';
@@ -24,6 +25,7 @@ export interface Replication {
   readonly replicas: ReplicaManager;
   readonly logs: LogManager;
   readonly leaders: LeaderConfirmation;
+  readonly currency: MetadataCurrency;
   readonly peers: PeerChannels;
   readonly gate: RemovalGate;
   readonly saved: SavedLogs;
@@ -42,7 +44,7 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
   const turnEnd = new TurnEnd(timers);
   const image = () => publisher.image;
   const throttle = new ReplicationThrottle({ brokerId, image, rate: () => dynamic.followerRate, clock });
-  const { leaders, peers } = connectBrokers(context, cluster, rpc, turnEnd);
+  const { leaders, currency, peers } = connectBrokers(context, cluster, rpc, turnEnd);
   const isrWriter = new PartitionStateWriter(
     () => membership.session,
     (name) => publisher.image.topics.get(name),
@@ -91,7 +93,7 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
   });
   parts.started('leadership', () => replicas.setSelf(undefined));
   membership.subscribe({ onJoined: () => void logs.mover.resume() });
-  return { replicas, logs, deadlines, turnEnd, leaders, peers, gate, witnesses, saved: remote.saved };
+  return { replicas, logs, deadlines, turnEnd, leaders, currency, peers, gate, witnesses, saved: remote.saved };
 }
 
 function findWitnesses(
@@ -153,11 +155,12 @@ function openGate(
 }
 
 function connectBrokers(
-  { runtime: { timers, clock }, config, parts, late }: BrokerContext,
+  { runtime, config, parts, late }: BrokerContext,
   { publisher, membership }: Cluster,
   rpc: Rpc,
   turnEnd: TurnEnd,
-): Pick<Replication, 'leaders' | 'peers'> {
+): Pick<Replication, 'leaders' | 'currency' | 'peers'> {
+  const { timers, clock } = runtime;
   const peers = new PeerChannels({
     brokerId: config['broker.id'],
     clock,
@@ -165,12 +168,17 @@ function connectBrokers(
     interBrokerListener: config.listening.interBroker,
     publisher,
   });
-  const sync = new MetadataSync({ membership, publisher, peers, timers, turnEnd });
+  const syncOptions = { membership, publisher, peers, timers, turnEnd };
+  const [ofLeaders, ofCurrency] = [new MetadataSync(syncOptions), new MetadataSync(syncOptions)];
   parts.started('connections to brokers', () => {
-    sync.close();
+    ofLeaders.close();
+    ofCurrency.close();
     return peers.close();
   });
-  return { leaders: new LeaderConfirmation(sync, publisher, () => late.slowHosts?.isCutOff === true), peers };
+  const leaders = new LeaderConfirmation(ofLeaders, publisher, () => late.slowHosts?.isCutOff === true);
+  const self = { brokerId: config['broker.id'], interBrokerListener: config.listening.interBroker };
+  const currency = new MetadataCurrency({ ...self, publisher, membership, sync: ofCurrency, leaders, runtime });
+  return { leaders, currency, peers };
 }
 
 function reportDamaged({ logger }: BrokerContext, { membership }: Cluster, { damaged }: LogManager): void {

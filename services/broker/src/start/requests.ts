@@ -116,6 +116,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
     authorizer,
     audit: context.audit,
     memory: context.memory,
+    currency: replication.currency,
     scheduler,
     signIn: signInOf(context, publisher, serving.logins),
     acls: aclsOf(context, cluster, serving.rpc, serving.replication.peers),

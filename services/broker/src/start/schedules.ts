@@ -15,7 +15,7 @@ export function coordinateSchedules(
   rules: ClientRules,
 ): ScheduleCoordinator {
   const { config, dynamic, runtime, logger, memory, parts } = context;
-  const { replicas, peers, deadlines, turnEnd, witnesses } = replication;
+  const { replicas, leaders, peers, deadlines, turnEnd, witnesses } = replication;
   const lookup = lookUpCoordinators(context, cluster, control, {
     name: schedulesTopic,
     partitions: 0,
@@ -39,6 +39,7 @@ export function coordinateSchedules(
       logger,
       publisher: cluster.publisher,
       replicas,
+      leaders,
       peers,
       memory,
       configOf: (topic) => logConfigOf(dynamic.topicDefaults, topic.config, logger),

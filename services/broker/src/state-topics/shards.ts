@@ -2,9 +2,11 @@ import type { Logger } from '@naru/observability';
 import { type Clock, longWorkOf, Slots, sleep, type Timer, type Timers } from '@naru/runtime';
 import type { MemoryBudget } from '../memory/budget.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import type { LeaderConfirmation } from '../replication/leader-confirmation.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import { partitionOf } from './key-partition.ts';
+import { ShardConfirmation } from './shard-confirmation.ts';
 import type { Replay } from './state-log.ts';
 
 /** The coordinator state from one partition of an internal topic, during one leader epoch. */
@@ -22,6 +24,7 @@ export interface ShardsOptions<OwnShard extends Shard> {
   readonly topic: string;
   readonly brokerId: number;
   readonly replicas: ReplicaManager;
+  readonly leaders: LeaderConfirmation;
   readonly publisher: MetadataPublisher;
   /** The owner calls `closed` when the shard has ended. */
   readonly open: (partition: Partition) => OwnShard;
@@ -42,6 +45,7 @@ const loadsMax = 3;
 
 /** The shards of an internal topic on this broker: one for each partition that it leads. */
 export class Shards<OwnShard extends Shard> {
+  readonly confirmation: ShardConfirmation;
   readonly #options: ShardsOptions<OwnShard>;
   readonly #shards = new Map<number, OwnShard>();
   /** The last leader epoch that this broker has closed for each partition. The metadata may still name that epoch. */
@@ -52,6 +56,7 @@ export class Shards<OwnShard extends Shard> {
 
   constructor(options: ShardsOptions<OwnShard>) {
     this.#options = options;
+    this.confirmation = new ShardConfirmation(this, options.leaders);
     options.replicas.onLed((partition) => this.#becameLeader(partition));
   }
 
@@ -67,7 +72,14 @@ export class Shards<OwnShard extends Shard> {
 
   /** True while some partitions are being loaded, in which case `active` is incomplete. */
   get isLoading(): boolean {
-    return [...this.#shards.values()].some((shard) => shard.isLoading);
+    const { brokerId, publisher, topic } = this.#options;
+    // A broker that has lost its session has no shards until it is elected again.
+    const isMissing = publisher.image.topics.get(topic)?.partitions.some(({ state }, index) => {
+      if (state === undefined || this.#shards.get(index)?.isActive) return false;
+      if (state.leader >= 0) return state.leader === brokerId;
+      return [...state.isr, ...state.elr].some((member) => member.brokerId === brokerId);
+    });
+    return isMissing || [...this.#shards.values()].some((shard) => shard.isLoading);
   }
 
   #becameLeader(partition: Partition): void {

@@ -42,20 +42,24 @@ export async function examineCluster(connection: Connection): Promise<ClusterExa
   );
   const reports: NodeReport[] = [];
   try {
-    const [view, backup] = await withClient(connection, { 'default.api.timeout.ms': timeoutMs }, async (client) => {
-      const admin = client.admin();
-      const ask = brokerAsker(createNodeRuntime(), admin);
-      // A broker that has lost its session is missing from the metadata, and only that broker knows the cause.
-      const asked = ports.map(async (server) => {
-        const response = await ask(addressOf(server));
-        if (typeof response === 'string') findings.push(unreachableServer(server, response));
-        else if (!(response instanceof Error)) reports.push(...response);
-      });
-      const viewed = Promise.all([viewCluster(admin, ask), examineBackup(admin)]);
-      await Promise.allSettled([viewed, ...asked]);
-      await Promise.all(asked);
-      return viewed;
-    });
+    const [view, backup] = await withClient(
+      connection,
+      { 'default.api.timeout.ms': timeoutMs, inspects: true },
+      async (client) => {
+        const admin = client.admin();
+        const ask = brokerAsker(createNodeRuntime(), admin);
+        // A broker that has lost its session is missing from the metadata, and only that broker knows the cause.
+        const asked = ports.map(async (server) => {
+          const response = await ask(addressOf(server));
+          if (typeof response === 'string') findings.push(unreachableServer(server, response));
+          else if (!(response instanceof Error)) reports.push(...response);
+        });
+        const viewed = Promise.all([viewCluster(admin, ask), examineBackup(admin)]);
+        await Promise.allSettled([viewed, ...asked]);
+        await Promise.all(asked);
+        return viewed;
+      },
+    );
     const { brokers } = view;
     const unreported = brokers.filter((broker) => broker.reports.length === 0);
     const presented = await presentedFindings(

@@ -1,5 +1,4 @@
 import { errorCodes } from '@naru/kafka-protocol';
-import { brokerMethods } from '@naru/rpc';
 import type { HasMoved } from '../cluster/broker-calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { DisconnectError } from '../errors.ts';
@@ -18,7 +17,7 @@ export function askAllCoordinators<Result>(
 ): Promise<Result[]> {
   const unresponsive = new Set<number>();
   const leadsNothing: HasMoved = async (brokerId) => {
-    const { topics } = await cluster.connections.callAny(brokerMethods.metadata, { topics: [topic], allTopics: false });
+    const { topics } = await cluster.metadata.source.fetch({ topics: [topic], allTopics: false });
     const { errorCode, partitions = [] } = topics[0] ?? {};
     // Other services may keep their groups without this topic.
     if (errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return cluster.connections.protocol === 'naru';

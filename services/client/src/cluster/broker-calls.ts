@@ -108,7 +108,7 @@ export class BrokerCalls {
       this.#attempt(
         this.#connections.kafkaLinkTo(info),
         requiredId(target, info),
-        (channel, limits) => channel.send(api, request, limits, options.versions),
+        (channel, limits) => channel.send(api, request, limits, options.versions).then(unlessIsolated),
         options.deadlineMs,
         signal,
       ),
@@ -311,6 +311,12 @@ export class BrokerCalls {
 /** Every broker forwards requests to the controller, so a tunnel to a single broker is enough for them. */
 function requiredId(target: Target, { id }: BrokerInfo): number | undefined {
   return target === toAnyBroker || target === toController ? undefined : id;
+}
+
+/** An isolated broker responds to Kafka's Metadata only with the other brokers. */
+function unlessIsolated<Response extends object>(response: Response): Response {
+  if (!('isIsolated' in response && response.isIsolated)) return response;
+  throw new DisconnectError('the broker is cut off from the cluster', { outcome: 'definite' });
 }
 
 function nameOf({ path }: { readonly path: string }): string {

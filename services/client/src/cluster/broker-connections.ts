@@ -2,7 +2,13 @@ import type { RpcChannel } from '@naru/rpc';
 import { RpcError, type UnaryMethod } from '@naru/rpc';
 import { type Address, formatAddress } from '@naru/runtime';
 import { authenticatorOf } from '../authentication/authentication.ts';
-import { AuthenticationError, NetworkError, SerializationError, UnsupportedVersionError } from '../errors.ts';
+import {
+  AuthenticationError,
+  DisconnectError,
+  NetworkError,
+  SerializationError,
+  UnsupportedVersionError,
+} from '../errors.ts';
 import { errorFromCall } from '../errors-from-wire.ts';
 import type { KafkaChannel } from '../kafka/channel.ts';
 import { credentialsOf } from '../sasl-option.ts';
@@ -51,6 +57,7 @@ const spare = { intervalMs: 800, count: 2 } as const;
 interface Round<Response> {
   readonly send: (channel: RpcChannel) => Promise<Response>;
   readonly deadlineMs: number;
+  readonly objectTo: Objection<Response> | undefined;
   /** The links that were asked. The failure is undefined while the response is outstanding. */
   readonly asked: Map<BrokerLink, Failure | undefined>;
 }
@@ -59,7 +66,12 @@ interface Failure {
   readonly text: string;
   readonly isTimeout: boolean;
   readonly isRejection: boolean;
+  /** The broker accepted the connection, and then refused the request or closed the connection. */
+  readonly isRefusal: boolean;
 }
+
+/** Returns the reason why a response counts as a failure of its broker. */
+type Objection<Response> = (responded: Responded<Response>) => string | undefined;
 
 export interface Responded<Response> {
   readonly response: Response;
@@ -76,6 +88,10 @@ export class BrokerConnections {
   readonly #links = new Map<string, BrokerLink>();
   /** Links that use Kafka's protocol even if the cluster is a Naru cluster. */
   readonly #kafkaLinks = new Map<string, BrokerLink<KafkaChannel>>();
+  /** The brokers that a broker with outdated metadata has named. */
+  #referred: readonly Address[] = [];
+  /** Called when a broker refuses a request before any metadata has named the other brokers. */
+  onRefused: (() => void) | undefined;
   #rotation = 0;
   #sparesCount = 0;
   /** The time that the last request to any broker took. */
@@ -139,6 +155,16 @@ export class BrokerConnections {
     return new BrokerLink(this.#context.runtime, this.#transport, address, this.#settings);
   }
 
+  /** Adds brokers to those that are asked until the next metadata arrives. Returns true if one of them is new. */
+  refer(brokers: readonly Address[]): boolean {
+    const known = new Set(
+      [...this.#bootstrap, ...this.#image().brokers.values(), ...this.#referred].map(formatAddress),
+    );
+    const added = brokers.filter((address) => !known.has(formatAddress(address)));
+    this.#referred = [...this.#referred, ...added];
+    return added.length > 0;
+  }
+
   /** Asks other brokers first, until this broker responds. */
   suspect(brokerId: number): void {
     const link = this.link(brokerId);
@@ -162,12 +188,13 @@ export class BrokerConnections {
     method: UnaryMethod<Request, Response>,
     request: Request,
     deadlineMs = Number.POSITIVE_INFINITY,
+    objectTo?: Objection<Response>,
   ): Promise<Responded<Response>> {
     const { problems, runtime, config } = this.#context;
     if (this.#context.isClosed) throw closedError();
     const timeoutMs = this.#attemptMs;
     const send = (channel: RpcChannel): Promise<Response> => channel.call(method, request, { timeoutMs });
-    const round: Round<Response> = { send, deadlineMs, asked: new Map() };
+    const round: Round<Response> = { send, deadlineMs, objectTo, asked: new Map() };
     const startMs = this.#context.nowMs();
     // If brokers have responded before, only one broker may be frozen. The others are tried before anything is logged.
     const logAfterMs = this.#image() === emptyImage ? undefined : frozenMs;
@@ -187,6 +214,7 @@ export class BrokerConnections {
     if (isSlow) this.#attemptMs = Math.max(timeoutMs, Math.min(2 * timeoutMs, config['request.timeout.ms']));
     this.#unreachableReason = isSlow ? slow : message;
     if (failures.every(({ isRejection }) => isRejection)) throw new AuthenticationError(message);
+    if (this.#image() === emptyImage && failures.some(({ isRefusal }) => isRefusal)) this.onRefused?.();
     throw new NetworkError(message, { outcome: 'definite' });
   }
 
@@ -211,28 +239,41 @@ export class BrokerConnections {
 
   async #ask<Response>(
     link: BrokerLink,
-    { send, asked }: Round<Response>,
+    { send, objectTo, asked }: Round<Response>,
     isDecided: () => boolean,
   ): Promise<Responded<Response> | undefined> {
     const askedMs = this.#context.nowMs();
     asked.set(link, undefined);
+    let isConnected = false;
     try {
       const channel = await link.connect();
+      isConnected = true;
       if (isDecided()) return undefined;
       this.#context.closing.throwIfAborted();
       const sentMs = this.#context.nowMs();
       const response = await send(channel);
       // A broker that was overtaken remains suspect.
       if (isDecided()) return undefined;
+      const responded = { response, address: link.address };
+      const objection = objectTo?.(responded);
+      if (objection !== undefined) {
+        link.isSuspect = true;
+        const text = `${formatAddress(link.address)} (${objection})`;
+        asked.set(link, { text, isTimeout: false, isRejection: false, isRefusal: false });
+        return undefined;
+      }
       link.confirm();
       this.#previousDelayMs = this.#context.nowMs() - sentMs;
       if (this.#context.nowMs() - askedMs < metadataAttemptMs) this.#attemptMs = metadataAttemptMs;
-      return { response, address: link.address };
+      return responded;
     } catch (error) {
       if (this.#context.isClosed) throw closedError();
       const known = errorFromCall(error);
       if (known instanceof SerializationError || error instanceof UnsupportedVersionError) throw known;
+      const isRefusal = isConnected && known instanceof DisconnectError;
+      if (isRefusal) link.isSuspect = true;
       asked.set(link, {
+        isRefusal,
         text: describeFailure(link.address, known instanceof AuthenticationError ? known : error),
         isTimeout: error instanceof RpcError && error.code === 'deadline-exceeded',
         isRejection: known instanceof AuthenticationError || this.#isRejection(error),
@@ -241,7 +282,7 @@ export class BrokerConnections {
     }
   }
 
-  #describe(round: Round<unknown>, startMs: number): string | undefined {
+  #describe<Response>(round: Round<Response>, startMs: number): string | undefined {
     if (this.#unreachableReason !== undefined) return this.#unreachableReason;
     if ([...round.asked.values()].some((failure) => failure?.isTimeout === false)) return unreachableMessage(round);
     if (this.#context.nowMs() - startMs < usualResponseMs) return undefined;
@@ -251,6 +292,7 @@ export class BrokerConnections {
 
   /** Closes the links to addresses that the metadata no longer contains, for example after a broker has moved. */
   closeUnused(): void {
+    this.#referred = [];
     this.#closeExcept([...this.#bootstrap, ...this.#image().brokers.values()]);
   }
 
@@ -287,14 +329,15 @@ export class BrokerConnections {
 
   /**
    * Returns the brokers to ask for metadata. Open connections come first, then the known brokers and the bootstrap
-   * servers in order, and brokers that failed recently come last. The first broker rotates, because a broker that is
-   * disconnected from the coordinators keeps responding with stale metadata.
+   * servers in order, and brokers that failed recently come last. The first broker rotates, because the metadata of one
+   * broker can lag behind.
    */
   #candidates(): readonly BrokerLink[] {
     const known = [...this.#image().brokers.values()].map((info) => this.linkTo(info));
     const start = known.length === 0 ? 0 : this.#rotation++ % known.length;
     const rotated = [...known.slice(start), ...known.slice(0, start)];
-    const all = [...new Set([...rotated, ...this.#bootstrap.map((address) => this.linkTo(address))])];
+    const others = [...this.#bootstrap, ...this.#referred].map((address) => this.linkTo(address));
+    const all = [...new Set([...rotated, ...others])];
     const rank = (link: BrokerLink): number => {
       // A silent follower makes all leaders suspect, so a broker's own silence counts for more.
       if (link.avoidedUntilMs > this.#context.nowMs()) return 4;
@@ -329,7 +372,7 @@ function describeFailure(address: Address, error: unknown): string {
   return `${name} (${reason.replace(`cannot connect to ${name}: `, '').replace(`${name}: `, '')})`;
 }
 
-function unreachableMessage({ asked }: Round<unknown>): string {
+function unreachableMessage({ asked }: Pick<Round<unknown>, 'asked'>): string {
   const texts = [...asked].map(
     ([link, failure]) => failure?.text ?? `${formatAddress(link.address)} (no response yet)`,
   );

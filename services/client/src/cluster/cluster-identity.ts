@@ -170,7 +170,11 @@ export class ClusterIdentity implements PeerRules {
         const channel = await abortable(link.connect(), closing);
         const found = {
           address,
-          ...(await channel.call(brokerMethods.metadata, { topics: [], allTopics: false }, limits)),
+          ...(await channel.call(
+            brokerMethods.metadata,
+            { topics: [], allTopics: false, acceptsOutdated: true },
+            limits,
+          )),
         };
         return accepts(found) ? found : undefined;
       } catch {

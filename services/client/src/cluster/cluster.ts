@@ -10,9 +10,16 @@ import { type ClusterContext, closedError } from './cluster-context.ts';
 import { HostNames } from './host-names.ts';
 import { emptyImage } from './metadata.ts';
 import { MetadataCache } from './metadata-cache.ts';
+import type { OnIsolation } from './metadata-source.ts';
 import { OngoingProblems } from './ongoing-problems.ts';
 import { secureRuntime } from './secure-runtime.ts';
 import type { KnownProtocols } from './transport.ts';
+
+interface ClusterOptions {
+  readonly protocols?: KnownProtocols;
+  readonly memory?: ClientMemory | undefined;
+  readonly onIsolation?: OnIsolation | undefined;
+}
 
 /** The access of one producer, consumer or admin to the cluster: its metadata, its connections and its calls. */
 export class Cluster implements ClusterContext {
@@ -35,8 +42,11 @@ export class Cluster implements ClusterContext {
     runtime: Runtime,
     config: CommonConfig,
     logger: ClientLogger,
-    protocols: KnownProtocols = new Map(),
-    memory: ClientMemory = emptyMemory(runtime.clock.monotonicMs()),
+    {
+      protocols = new Map(),
+      memory = emptyMemory(runtime.clock.monotonicMs()),
+      onIsolation = 'refuse',
+    }: ClusterOptions = {},
   ) {
     this.#memory = memory;
     this.names = new HostNames(runtime, memory.sinceMs, this);
@@ -45,7 +55,7 @@ export class Cluster implements ClusterContext {
     this.logger = logger;
     this.problems = new OngoingProblems(runtime, logger);
     this.connections = new BrokerConnections(this, protocols, () => this.metadata.image);
-    this.metadata = new MetadataCache(this, this.connections);
+    this.metadata = new MetadataCache(this, this.connections, onIsolation);
     this.calls = new BrokerCalls(this, this.connections, this.metadata);
     this.metadata.onImage(() => {
       const { clusterId, brokers } = this.metadata.image;

@@ -1,4 +1,4 @@
-import { type broker, brokerMethods } from '@naru/rpc';
+import type { broker } from '@naru/rpc';
 import { sleep, type Timer } from '@naru/runtime';
 import {
   AuthenticationError,
@@ -19,6 +19,7 @@ import {
   type PartitionInfo,
   type TopicInfo,
 } from './metadata.ts';
+import { MetadataSource, type OnIsolation } from './metadata-source.ts';
 import { Waiters, type WaitOptions } from './waiters.ts';
 
 /**
@@ -37,6 +38,9 @@ const quietMs = 2_000;
  */
 const followUp = { calmMs: 10_000, count: 12, intervalMs: 250 } as const;
 
+/** Metadata that may be outdated is replaced soon after the cluster has recovered. */
+const outdatedAgeMsMax = 2_000;
+
 export interface TopicOptions {
   /** Waits until the topic has at least this many partitions; default: 1. */
   readonly partitionsMin?: number;
@@ -50,6 +54,7 @@ export interface TopicOptions {
 export class MetadataCache {
   readonly #context: ClusterContext;
   readonly #connections: BrokerConnections;
+  readonly source: MetadataSource;
   readonly #tracked = new Set<string>();
   readonly #waiters: Waiters;
   readonly #listeners = new Set<() => void>();
@@ -63,10 +68,15 @@ export class MetadataCache {
   #ageTimer: Timer | undefined;
   #suspectedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(context: ClusterContext, connections: BrokerConnections) {
+  constructor(context: ClusterContext, connections: BrokerConnections, onIsolation: OnIsolation) {
+    this.source = new MetadataSource(context, connections, onIsolation);
     this.#context = context;
     this.#connections = connections;
     this.#waiters = new Waiters(context.runtime);
+    // An isolated broker responds only to this request, and names the other brokers.
+    connections.onRefused = () => {
+      if (!this.#isRefreshing) this.requestRefresh();
+    };
   }
 
   get image(): MetadataImage {
@@ -216,7 +226,7 @@ export class MetadataCache {
 
   /** Fetches metadata from any broker and updates the image. */
   async fetch(request: broker.MetadataRequest, deadlineMs?: number): Promise<broker.MetadataResponse> {
-    const response = await this.#connections.callAny(brokerMethods.metadata, request, deadlineMs);
+    const response = await this.source.fetch(request, deadlineMs);
     this.#apply(response);
     return response;
   }
@@ -247,7 +257,7 @@ export class MetadataCache {
         const pauseMs = this.#nextRefreshMs - this.#context.nowMs();
         if (pauseMs > 0) await sleep(this.#context.runtime.timers, pauseMs, this.#context.closing);
         this.#refreshWanted = false;
-        await this.fetch({ topics: [...this.#tracked], allTopics: false });
+        this.#apply(await this.source.fetch({ topics: [...this.#tracked], allTopics: false }, undefined, true));
         this.#lastError = undefined;
       } catch (error) {
         if (this.#context.isClosed) return;
@@ -292,7 +302,10 @@ export class MetadataCache {
     this.#context.names.resolveAhead();
     this.#ageTimer?.cancel();
     if (this.#context.isClosed) return;
-    const maxAgeMs = this.#context.config['metadata.max.age.ms'];
+    const maxAgeMs = Math.min(
+      this.#context.config['metadata.max.age.ms'],
+      response.mayBeOutdated ? outdatedAgeMsMax : Infinity,
+    );
     this.#ageTimer = this.#context.runtime.timers.after(maxAgeMs, () => this.requestRefresh());
   }
 

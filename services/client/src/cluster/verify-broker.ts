@@ -18,7 +18,8 @@ export async function verifyBroker(
     const isVerified = !expected.isProxied && (await verifyPeer(channel, expected, timeoutMs));
     await authenticate?.();
     if (isVerified || expected.clusterId === undefined) return;
-    const { clusterId } = await channel.call(brokerMethods.metadata, { topics: [], allTopics: false }, { timeoutMs });
+    const request = { topics: [], allTopics: false, acceptsOutdated: true };
+    const { clusterId } = await channel.call(brokerMethods.metadata, request, { timeoutMs });
     checkClusterId(channel.remote, expected, clusterId);
   } catch (error) {
     void channel.close();

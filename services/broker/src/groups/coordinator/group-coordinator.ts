@@ -16,8 +16,10 @@ import type { Workers } from '@naru/runtime/workers';
 import type { MemoryBudget } from '../../memory/budget.ts';
 import { brokersWithout } from '../../metadata/features.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
+import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type { ShardConfirmation } from '../../state-topics/shard-confirmation.ts';
 import { Shards } from '../../state-topics/shards.ts';
 import type { Marker } from '../../state-topics/transactional-writes.ts';
 import type { ClassicGroup } from '../classic/classic-group.ts';
@@ -51,6 +53,7 @@ import { WaitingHeartbeats } from './waiting-heartbeats.ts';
 export interface GroupCoordinatorOptions extends ShareLeaderAccess, DeletionAccess {
   readonly brokerId: number;
   readonly replicas: ReplicaManager;
+  readonly leaders: LeaderConfirmation;
   readonly memory: MemoryBudget;
   readonly publisher: MetadataPublisher;
   readonly settings: GroupCoordinatorSettings;
@@ -147,7 +150,7 @@ export class GroupCoordinator {
       activeShards: () => this.shards,
     };
     this.shareGroups = new ShareGroups(common);
-    this.shareProgress = new ShareProgress(common);
+    this.shareProgress = new ShareProgress({ ...common, confirmation: () => this.confirmation });
     this.losses = new LossMonitor({ ...common, shareProgress: this.shareProgress });
     this.streamsGroups = new StreamsGroups({
       ...common,
@@ -167,21 +170,17 @@ export class GroupCoordinator {
     return this.#shards.active;
   }
 
+  get confirmation(): ShardConfirmation {
+    return this.#shards.confirmation;
+  }
+
   get allShards(): Iterable<GroupShard> {
     return this.#shards.all;
   }
 
   /** True while some partitions are being loaded, in which case `shards` is incomplete. */
   get isLoading(): boolean {
-    const { brokerId, publisher } = this.#options;
-    const active = new Set(this.shards.map(({ partition }) => partition.index));
-    // A broker that has lost its session has no shards until it is elected again.
-    const isMissing = publisher.image.topics.get(offsetsTopic)?.partitions.some(({ state }, index) => {
-      if (state === undefined || active.has(index)) return false;
-      if (state.leader >= 0) return state.leader === brokerId;
-      return [...state.isr, ...state.elr].some((member) => member.brokerId === brokerId);
-    });
-    return isMissing || this.#shards.isLoading;
+    return this.#shards.isLoading;
   }
 
   #open(partition: Partition): GroupShard {

@@ -56,14 +56,13 @@ export async function commitOffsets(
 /**
  * Commits offsets that take effect with the transaction. If the client supplies its membership, the membership must be
  * current, so that a replaced consumer cannot move the offsets of its successor (KIP-447, row 49). Older clients supply
- * no membership. A refusal fails the transaction, so `isCurrent` must confirm that no successor knows better (row 65).
+ * no membership.
  */
 export async function commitOffsetsInTransaction(
   coordinator: GroupCoordinator,
   { groupId, claim }: { readonly groupId: string; readonly claim: Claim },
   offsets: readonly OffsetToCommit[],
   transaction: TransactionOfWrite,
-  isCurrent: (partition: GroupShard['partition']) => Promise<boolean>,
 ): Promise<readonly KafkaErrorName[]> {
   const all = (error: KafkaErrorName): readonly KafkaErrorName[] => offsets.map(() => error);
   const found = await coordinator.loadedShardFor(groupId);
@@ -71,12 +70,9 @@ export async function commitOffsetsInTransaction(
   const { shard } = found;
   const removal = coordinator.removal.removeNow(shard, groupId);
   if (removal !== undefined && (await removal) !== 'committed') return all('COORDINATOR_NOT_AVAILABLE');
-  const refusal = (): Promise<KafkaErrorName> | undefined => {
-    const error = checkCommitInTransaction(shard, groupId, claim, offsets);
-    return error && isCurrent(shard.partition).then((isConfirmed) => (isConfirmed ? error : 'NOT_COORDINATOR'));
-  };
+  const refusal = (): KafkaErrorName | undefined => checkCommitInTransaction(shard, groupId, claim, offsets);
   const refused = refusal();
-  if (refused !== undefined) return all(await refused);
+  if (refused !== undefined) return all(refused);
   const { errors, records } = recordsOf(coordinator, groupId, offsets);
   if (records.length === 0) return errors.map((error) => error ?? 'NONE');
   // The transaction coordinator can take seconds to respond. By then the next owner may have fetched the offsets.

@@ -3,7 +3,7 @@ import type { Logger } from '@naru/observability';
 import type { shareState } from '@naru/rpc';
 import { Alarm, groupBy, longWorkOf, type Steps } from '@naru/runtime';
 import { type TopicImage, topicById } from '../../metadata/metadata-image.ts';
-import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
+import type { ShardConfirmation } from '../../state-topics/shard-confirmation.ts';
 import { awaitsDeadLetter } from '../records/share-group-records.ts';
 import {
   claimProgress,
@@ -23,7 +23,6 @@ import type { FoundShareGroup, ShareGroupsOptions } from './share-groups.ts';
 type Key = shareState.SharePartitionKey;
 
 export interface ShareLeaderAccess {
-  readonly leaders: LeaderConfirmation;
   /** Calls DescribeSharePartitions on this broker or another one. */
   readonly describeShares: (
     brokerId: number,
@@ -31,7 +30,8 @@ export interface ShareLeaderAccess {
   ) => Promise<shareState.DescribeSharePartitionsResponse | undefined>;
 }
 
-type Options = ShareGroupsOptions & ShareLeaderAccess & { readonly logger: Logger };
+type Options = ShareGroupsOptions &
+  ShareLeaderAccess & { readonly confirmation: () => ShardConfirmation; readonly logger: Logger };
 
 /** The interval at which leaders are reminded of records that await a dead letter. */
 const reminderMs = 10_000;
@@ -53,14 +53,17 @@ export class ShareProgress {
   async load(request: shareState.LoadShareStateRequest): Promise<shareState.LoadShareStateResponse> {
     const { key } = request;
     if (key === undefined) return notLoaded('INVALID_REQUEST');
+    const load = (): Promise<shareState.LoadShareStateResponse> => this.#load(key, request);
+    return this.#options.confirmation().runOrRefuse(key.groupId, load, notLoaded('NOT_COORDINATOR'));
+  }
+
+  async #load(key: Key, request: shareState.LoadShareStateRequest): Promise<shareState.LoadShareStateResponse> {
     const found = this.#options.shardFor(key.groupId);
     if (!found.ok) return notLoaded(found.error);
     const { shard } = found;
     const group = shard.shareGroups.get(key.groupId) ?? shard.newShareGroup(key.groupId);
     const decision = this.#claim(shard, group, key, request);
-    if (!decision.ok) {
-      return notLoaded((await this.#options.leaders.confirm(shard.partition)) ? decision.error : 'NOT_COORDINATOR');
-    }
+    if (!decision.ok) return notLoaded(decision.error);
     const hasFenced = (storedOf(group.state, key)?.head?.leaderEpoch ?? Infinity) < request.leaderEpoch;
     const written = shard.writeShare(group, decision.records);
     // After the wait, the state could contain later records that are not replicated.
@@ -71,7 +74,12 @@ export class ShareProgress {
   }
 
   async write({ writes }: shareState.WriteShareStateRequest): Promise<shareState.WriteShareStateResponse> {
-    const errors = await Promise.all(writes.map((write) => this.#write(write)));
+    const confirmation = this.#options.confirmation();
+    const errors = await Promise.all(
+      writes.map((write) =>
+        confirmation.runOrRefuse(write.key?.groupId ?? '', () => this.#write(write), 'NOT_COORDINATOR'),
+      ),
+    );
     return { errorCodes: errors.map((error) => errorCodes[error]), storesDeadJobs: true };
   }
 
@@ -127,7 +135,7 @@ export class ShareProgress {
 
   /** Serves ListJobHolds. A replaced coordinator could miss a group, so the response covers only confirmed shards. */
   async listHolds(request: shareState.ListJobHoldsRequest): Promise<shareState.ListJobHoldsResponse> {
-    const { activeShards, leaders, publisher } = this.#options;
+    const { activeShards, confirmation, publisher } = this.#options;
     const topic = topicById(publisher.image, request.topicId);
     if (topic === undefined) return { shards: [], holds: [] };
     const list = new HoldList(topic);
@@ -138,7 +146,7 @@ export class ShareProgress {
       }
     }
     const covered = activeShards().map(async (shard) => {
-      if (!(await leaders.confirm(shard.partition))) return [];
+      if (!(await confirmation().confirm(shard))) return [];
       await shard.work(walk(shard));
       return shard.isActive ? [shard.partition.index] : [];
     });

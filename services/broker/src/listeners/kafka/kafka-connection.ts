@@ -1,4 +1,5 @@
 import {
+  apis,
   encodeResponseInSteps,
   ProtocolError,
   Reader,
@@ -121,6 +122,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
   /** When the requests that are being started were read, or when the one in `#next` began to wait. */
   #receivedMs: number | undefined;
   #heldSinceMs = 0;
+  #handshakeVersion: number | undefined;
   #outstandingBytes = 0;
   #isReserved = false;
   /** Encoded responses that wait for earlier ones. */
@@ -367,7 +369,17 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     const { clientId, request } = decoded;
     const slot = this.#admit(api, apiVersion, correlationId, frameBytes, startedMs);
     const { host, listener, principal, login, connectedMs } = this.#options.session;
-    const caller = { host, listener, principal, clientId, login, connectedMs };
+    const caller = {
+      host,
+      listener,
+      principal,
+      clientId,
+      login,
+      connectedMs,
+      handshakeVersion: this.#handshakeVersion,
+    };
+    if (api.api.key === apis.apiVersions.key) this.#handshakeVersion = apiVersion;
+    else if (api.api.key === apis.metadata.key) this.#handshakeVersion = undefined;
     this.#recordArrival(slot, caller);
     let isCompleted = false;
     const cancel = api.serve({

@@ -91,6 +91,8 @@ const onResource: Rule<broker.AlterConfigsRequest, broker.AlterConfigsResponse> 
 
 export const alterConfigsApi = defineApi(brokerMethods.alterConfigs, {
   cost: largeCost,
+  source: ({ resources }) =>
+    resources.every(({ resource }) => resource?.type === 'broker-logger') ? 'broker' : 'metadata',
   rule: { ...onResource, needs: [...onResource.needs, writeLetters] },
   admit: admitConfigs(overridesOf),
   handle: ({ admin, describe, authorizer, scheduler }, request, caller, isKafka?: boolean) =>

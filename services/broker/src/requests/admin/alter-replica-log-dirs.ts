@@ -11,6 +11,7 @@ import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import { ofBroker } from '../response-source.ts';
 import type { DescribeLogDirsDependencies } from './admin-dependencies.ts';
 
 type Dependencies = Pick<DescribeLogDirsDependencies, 'storage'> & { readonly publisher: MetadataPublisher };
@@ -19,6 +20,7 @@ const topicLengthMax = 249;
 
 export const alterReplicaLogDirsApi = defineApi(brokerMethods.alterReplicaLogDirs, {
   cost: largeCost,
+  source: ofBroker,
   rule: wholeRequest(
     [need('alter', 'cluster')],
     () => theCluster,

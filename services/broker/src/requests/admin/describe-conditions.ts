@@ -7,11 +7,13 @@ import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import type { RequestDependencies } from '../request-dependencies.ts';
+import { ofBroker } from '../response-source.ts';
 
 const namedGroupsMax = 20;
 
 export const describeConditionsApi = defineApi(brokerMethods.describeConditions, {
   cost: largeCost,
+  source: ofBroker,
   rule: wholeRequest(
     [need('describe', 'cluster')],
     () => theCluster,

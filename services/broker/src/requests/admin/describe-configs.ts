@@ -29,6 +29,7 @@ type Description = ResponseOf<typeof apis.describeConfigs>['results'][number];
 
 export const describeConfigsApi = defineApi(brokerMethods.describeConfigs, {
   cost: largeCost,
+  source: ({ resources }) => (resources.every(({ type }) => type === 'broker-logger') ? 'broker' : 'metadata'),
   limitsRepeats: true,
   rule: eachItem([needOnNamed('describe-configs', 'topic', 'group', 'cluster')], {
     of: ['resources', 'results'],

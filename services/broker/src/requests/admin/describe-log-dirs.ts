@@ -7,11 +7,13 @@ import { wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import { ofBroker } from '../response-source.ts';
 import type { DescribeLogDirsDependencies } from './admin-dependencies.ts';
 import { sizesOf } from './volume.ts';
 
 export const describeLogDirsApi = defineApi(brokerMethods.describeLogDirs, {
   cost: largeCost,
+  source: ofBroker,
   rule: wholeRequest(
     [need('describe', 'cluster')],
     () => theCluster,

@@ -10,12 +10,14 @@ import { theCluster } from '../authorization/access.ts';
 import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
+import { ofBroker } from '../response-source.ts';
 
 /** Maximum size of the batches in one response. A single batch may be larger. */
 const readReplicaBytesMax = 1_048_576;
 
 export const readReplicaApi = defineApi(brokerMethods.readReplica, {
   cost: readReplicaBytesMax,
+  source: ofBroker,
   // Read permission on the topic is not sufficient, because the request reads from the disks of followers and no
   // consumer quota applies to it.
   rule: wholeRequest(

@@ -8,6 +8,7 @@ import { type Need, need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import { ofGroups } from '../response-source.ts';
 import { commonFields } from './described-group.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { inSlices, mapGroups } from './in-slices.ts';
@@ -22,15 +23,15 @@ export function describeRule<
   refused: (groupId: string, refusal: Refusal) => Group,
   assignedIn: (group: Group) => readonly groups.MemberPartitions[],
 ): Rule<{ groupIds: string[] }, { groups: Group[] }> {
-  const ofGroups: Rule<{ groupIds: string[] }, { groups: Group[] }> = eachItem([need('describe', 'group')], {
+  const onGroups: Rule<{ groupIds: string[] }, { groups: Group[] }> = eachItem([need('describe', 'group')], {
     of: ['groupIds', 'groups'],
     resources: (group) => ({ group }),
     refused,
   });
   return {
-    needs: [...ofGroups.needs, ofTopics],
+    needs: [...onGroups.needs, ofTopics],
     apply: (access, request, handle) =>
-      mapAwaitable(ofGroups.apply(access, request, handle), async (described) => ({
+      mapAwaitable(onGroups.apply(access, request, handle), async (described) => ({
         groups: await access.checkEach(described.groups, (group) => {
           const names = new Set(assignedIn(group).flatMap(({ topic }) => topic || []));
           const refusals = [...names].map((topic) => access.namelessRefusal([ofTopics], { topic }));
@@ -51,6 +52,7 @@ const memberTypes = { classic: 0, consumer: 1 };
 
 export const consumerGroupDescribeApi = defineApi(groupMethods.consumerGroupDescribe, {
   cost: largeCost,
+  source: ofGroups,
   limitsRepeats: true,
   rule: describeRule<groups.DescribedConsumerGroup>(
     (groupId, refusal) => ({ ...errorFields(refusal), ...nothingOf(groupId) }),

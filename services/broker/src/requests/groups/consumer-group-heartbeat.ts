@@ -14,10 +14,10 @@ import { type Need, type Needs, need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { admitMember } from '../limits/group-growth.ts';
 import { smallCost } from '../limits/request-costs.ts';
+import { fromCoordinator, notCoordinator, ofMembership } from '../response-source.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { heartbeatWaitMsMax } from './heartbeat.ts';
 import { memberPartitions, withoutHiddenNames } from './member-partitions.ts';
-import { mayBeReplaced, notCoordinator } from './replaced-coordinator.ts';
 
 const joinEpoch = 0;
 const leaveEpoch = -1;
@@ -51,6 +51,7 @@ const ownMemberIdVersion = 1;
 
 export const consumerGroupHeartbeatApi = defineApi(groupMethods.consumerGroupHeartbeat, {
   cost: smallCost,
+  source: ofMembership,
   rule: {
     needs: heartbeatNeeds,
     apply: (access, request, handle) => {
@@ -96,7 +97,8 @@ export const consumerGroupHeartbeatApi = defineApi(groupMethods.consumerGroupHea
     repeatsAssignment: rebalanceTimeoutMs !== -1 && hasSubscription && owned !== null,
   };
   const { heartbeatIntervalMs } = timesOf(deps.groups.coordinator.settings.serverAssigned, request.groupId);
-  const result = await heartbeatOrLeave(deps.groups, request.groupId, heartbeat, 0);
+  const serve = () => heartbeatOrLeave(deps.groups, request.groupId, heartbeat, 0);
+  const result = await fromCoordinator(deps, caller, ofMembership(request), serve, () => notCoordinator);
   if (!result.ok) return { ...wireError(result.error, result.message), memberEpoch: 0, heartbeatIntervalMs: 0 };
   const { memberId, assignment } = result;
   return {
@@ -171,8 +173,7 @@ async function heartbeatOrLeave(
   const { memberId, instanceId, memberEpoch } = heartbeat;
   const { serverAssignedGroups } = deps.coordinator;
   if (memberEpoch < 0) return serverAssignedGroups.leave(groupId, memberId, instanceId, memberEpoch);
-  const result = await serverAssignedGroups.heartbeat(groupId, heartbeat, maxWaitMs);
-  return result.ok && (await mayBeReplaced(deps, groupId)) ? notCoordinator : result;
+  return serverAssignedGroups.heartbeat(groupId, heartbeat, maxWaitMs);
 }
 
 function isMalformed(heartbeat: MemberHeartbeat): boolean {

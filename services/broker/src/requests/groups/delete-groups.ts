@@ -6,11 +6,13 @@ import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import { ofGroups } from '../response-source.ts';
 import { type GroupDependencies, wireError } from './group-dependencies.ts';
 import { mapGroups } from './in-slices.ts';
 
 export const deleteGroupsApi = defineApi(groupMethods.deleteGroups, {
   cost: largeCost,
+  source: ofGroups,
   rule: eachItem([need('delete', 'group')], {
     of: ['groupIds', 'groups'],
     resources: (group) => ({ group }),

@@ -8,6 +8,7 @@ import { defineApi } from '../define-api.ts';
 import { authorizedOperations } from '../kafka/authorized-operations.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import { ofGroups } from '../response-source.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { inSlices, mapGroups } from './in-slices.ts';
 
@@ -16,6 +17,7 @@ const notFoundVersion = 6;
 
 export const describeGroupsApi = defineApi(groupMethods.describeGroups, {
   cost: largeCost,
+  source: ofGroups,
   limitsRepeats: true,
   rule: eachItem([need('describe', 'group')], {
     of: ['groupIds', 'groups'],

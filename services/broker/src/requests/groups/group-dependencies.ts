@@ -1,12 +1,10 @@
 import { errorCodes, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
 import type { GroupCoordinator } from '../../groups/coordinator/group-coordinator.ts';
-import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 import type { CoordinatorLookup } from '../../state-topics/coordinator-lookup.ts';
 
 export interface GroupDependencies {
   readonly coordinator: GroupCoordinator;
   readonly lookup: CoordinatorLookup;
-  readonly leaders: LeaderConfirmation;
   readonly brokerId: number;
 }
 

@@ -5,6 +5,7 @@ import { errorFields, type Rule, wholeRequest } from '../authorization/acl-rule.
 import { need } from '../authorization/required-acls.ts';
 import { defineApi, type Handler } from '../define-api.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import { ofGroup } from '../response-source.ts';
 import { noError, wireError } from './group-dependencies.ts';
 
 type Request = groups.GroupLossesRequest;
@@ -12,6 +13,7 @@ type Response = groups.GroupLossesResponse;
 
 export const listGroupLossesApi = defineApi(groupMethods.listGroupLosses, {
   cost: largeCost,
+  source: ofGroup,
   rule: onGroup('describe'),
   handle: handlerOf('list'),
   audit: 'none',
@@ -19,6 +21,7 @@ export const listGroupLossesApi = defineApi(groupMethods.listGroupLosses, {
 
 export const clearGroupLossesApi = defineApi(groupMethods.clearGroupLosses, {
   cost: largeCost,
+  source: ofGroup,
   rule: onGroup('read'),
   handle: handlerOf('clear'),
   audit: ({ groupId: group }, { errorCode }) => [{ group, errorCode }],

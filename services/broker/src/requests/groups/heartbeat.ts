@@ -5,8 +5,8 @@ import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { withAdmittedHints } from '../limits/group-growth.ts';
 import { smallCost } from '../limits/request-costs.ts';
+import { ofMembership } from '../response-source.ts';
 import { type GroupDependencies, wireError } from './group-dependencies.ts';
-import { mayBeReplaced } from './replaced-coordinator.ts';
 
 export const heartbeatWaitMsMax = 60_000;
 const reportLengthMax = 65_536;
@@ -18,6 +18,7 @@ export function reportIn({ report }: { readonly report?: string | undefined }): 
 
 export const heartbeatApi = defineApi(groupMethods.heartbeat, {
   cost: smallCost,
+  source: ofMembership,
   rule: wholeRequest(
     [need('read', 'group')],
     ({ groupId }) => ({ group: groupId }),
@@ -43,6 +44,5 @@ async function heartbeat(deps: GroupDependencies, request: groups.HeartbeatReque
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation, maxWaitMs } = request;
   const claim = { memberId, instanceId, generation, report: request.report };
   const error = await deps.coordinator.heartbeat(groupId, claim, Math.min(maxWaitMs, heartbeatWaitMsMax));
-  const keepsMembership = error === undefined || error === 'REBALANCE_IN_PROGRESS';
-  return wireError(keepsMembership && (await mayBeReplaced(deps, groupId)) ? 'NOT_COORDINATOR' : error);
+  return wireError(error);
 }

@@ -7,6 +7,7 @@ import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { admitJoin } from '../limits/group-growth.ts';
 import { smallCost } from '../limits/request-costs.ts';
+import { ofMembership } from '../response-source.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
 const protocolsMax = 100;
@@ -19,6 +20,7 @@ const nullableProtocolVersion = 7;
 
 export const joinGroupApi = defineApi(groupMethods.joinGroup, {
   cost: smallCost,
+  source: ofMembership,
   rule: wholeRequest(
     [need('read', 'group')],
     ({ groupId }) => ({ group: groupId }),

@@ -5,6 +5,7 @@ import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { smallCost } from '../limits/request-costs.ts';
+import { ofGroup } from '../response-source.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
 /** Since this version, a request can name several members. */
@@ -12,6 +13,7 @@ const leavesManyVersion = 3;
 
 export const leaveGroupApi = defineApi(groupMethods.leaveGroup, {
   cost: smallCost,
+  source: ofGroup,
   rule: wholeRequest(
     [need('read', 'group')],
     ({ groupId }) => ({ group: groupId }),

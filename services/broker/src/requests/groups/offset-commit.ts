@@ -7,6 +7,7 @@ import { defineApi } from '../define-api.ts';
 import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
 import { admitOffsets } from '../limits/group-growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import { ofGroup } from '../response-source.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
 interface KafkaCommit {
@@ -16,6 +17,7 @@ interface KafkaCommit {
 
 export const offsetCommitApi = defineApi(groupMethods.offsetCommit, {
   cost: largeCost,
+  source: ofGroup,
   rule: inGroup(
     need('read', 'group'),
     (refusal, { offsets }) => {

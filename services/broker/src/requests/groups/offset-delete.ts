@@ -5,10 +5,12 @@ import { eachItem, errorFields, inGroup } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { smallCost } from '../limits/request-costs.ts';
+import { ofGroup } from '../response-source.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
 export const offsetDeleteApi = defineApi(groupMethods.offsetDelete, {
   cost: smallCost,
+  source: ofGroup,
   rule: inGroup(
     need('delete', 'group'),
     (refusal) => ({ ...errorFields(refusal), partitions: [] }),

@@ -7,6 +7,7 @@ import { defineApi } from '../define-api.ts';
 import type { KafkaCaller } from '../kafka/kafka-api.ts';
 import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import { ofGroup } from '../response-source.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { mapGroups } from './in-slices.ts';
 import { topicNameOf } from './offset-commit.ts';
@@ -32,6 +33,7 @@ type RequestedTopics = readonly { readonly name: string; readonly partitionIndex
 
 export const offsetFetchApi = defineApi(groupMethods.offsetFetch, {
   cost: largeCost,
+  source: ofGroup,
   limitsRepeats: true,
   // A request for all partitions omits the topics that the client may not describe.
   rule: inGroup(need('describe', 'group'), (refusal) => ({ ...errorFields(refusal), offsets: [] }), {
@@ -71,19 +73,15 @@ export const offsetFetchApi = defineApi(groupMethods.offsetFetch, {
 
 /**
  * OffsetFetch: returns only replicated offsets. With `require_stable`, an offset that an open transaction may change is
- * reported as UNSTABLE_OFFSET_COMMIT, and the consumer retries (KIP-447). The coordinator first confirms that it has no
- * successor with later offsets (row 65).
+ * reported as UNSTABLE_OFFSET_COMMIT, and the consumer retries (KIP-447).
  */
 async function offsetFetch(
-  { coordinator, leaders }: GroupDependencies,
+  { coordinator }: GroupDependencies,
   request: groups.OffsetFetchRequest,
   isKafka = false,
 ): Promise<groups.OffsetFetchResponse> {
   const { groupId, memberId, generationId: generation, allPartitions, partitions } = request;
   const found = coordinator.shardFor(groupId);
-  if (found.ok && !(await leaders.confirm(found.shard.partition))) {
-    return { ...wireError('NOT_COORDINATOR'), offsets: [] };
-  }
   const removal = found.ok ? coordinator.removal.removeNow(found.shard, groupId) : undefined;
   if (removal !== undefined && (await removal) !== 'committed') {
     return { ...wireError('COORDINATOR_LOAD_IN_PROGRESS'), offsets: [] };

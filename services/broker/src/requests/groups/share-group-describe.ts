@@ -5,6 +5,7 @@ import { Access } from '../authorization/access.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import { ofGroups } from '../response-source.ts';
 import { describeRule, named } from './consumer-group-describe.ts';
 import { commonFields } from './described-group.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
@@ -12,6 +13,7 @@ import { inSlices, mapGroups } from './in-slices.ts';
 
 export const shareGroupDescribeApi = defineApi(shareMethods.shareGroupDescribe, {
   cost: largeCost,
+  source: ofGroups,
   limitsRepeats: true,
   rule: describeRule(refused, ({ members }) => members.flatMap(({ assignment }) => assignment)),
   handle: async ({ groups }, { groupIds }) => ({

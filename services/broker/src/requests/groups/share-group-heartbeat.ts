@@ -8,10 +8,10 @@ import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { admitMember } from '../limits/group-growth.ts';
 import { smallCost } from '../limits/request-costs.ts';
+import { ofMembership } from '../response-source.ts';
 import { heartbeatNeeds, heartbeatRefusal, topicsMax } from './consumer-group-heartbeat.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { withoutHiddenNames } from './member-partitions.ts';
-import { mayBeReplaced, notCoordinator } from './replaced-coordinator.ts';
 
 /** Kafka's protocol distinguishes an empty subscription from an unchanged one. */
 interface OfKafka {
@@ -20,6 +20,7 @@ interface OfKafka {
 
 export const shareGroupHeartbeatApi = defineApi(shareMethods.shareGroupHeartbeat, {
   cost: smallCost,
+  source: ofMembership,
   rule: {
     needs: heartbeatNeeds,
     apply: (access, request, handle) => {
@@ -66,7 +67,6 @@ async function shareGroupHeartbeat(
     takesAllPartitions: ofKafka === undefined,
   });
   if (!result.ok) return refused(result);
-  if (await mayBeReplaced(deps, groupId)) return refused(notCoordinator);
   const { memberEpoch, assignment } = result;
   const { heartbeatIntervalMs, deliveryCountLimit } = coordinator.settings.share(groupId);
   const assigned = { hasAssignment: assignment !== undefined, assignment: assignment ?? [] };

@@ -11,8 +11,8 @@ import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { admitShareOffsets } from '../limits/group-growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import { ofGroup } from '../response-source.ts';
 import { type GroupDependencies, noError, type WireError, wireError } from './group-dependencies.ts';
-import { notCoordinator } from './replaced-coordinator.ts';
 
 type Response = shares.ShareGroupOffsetsResponse;
 type Result = shares.ShareOffsetResult;
@@ -22,6 +22,7 @@ const wholeTopic = -1;
 
 export const describeShareGroupOffsetsApi = defineApi(shareMethods.describeShareGroupOffsets, {
   cost: largeCost,
+  source: ofGroup,
   limitsRepeats: true,
   // A request for all partitions omits the topics that the client may not describe.
   rule: inGroup(need('describe', 'group'), refused, {
@@ -50,6 +51,7 @@ export const describeShareGroupOffsetsApi = defineApi(shareMethods.describeShare
 
 export const alterShareGroupOffsetsApi = defineApi(shareMethods.alterShareGroupOffsets, {
   cost: largeCost,
+  source: ofGroup,
   rule: inGroup(
     need('read', 'group'),
     refused,
@@ -74,6 +76,7 @@ export const alterShareGroupOffsetsApi = defineApi(shareMethods.alterShareGroupO
 
 export const deleteShareGroupOffsetsApi = defineApi(shareMethods.deleteShareGroupOffsets, {
   cost: largeCost,
+  source: ofGroup,
   rule: inGroup(
     need('delete', 'group'),
     refused,
@@ -100,13 +103,12 @@ function withoutHiddenTopic(one: Result, access: Access): Result {
 
 /** As in Kafka, an unknown group or partition has no progress and is not an error. */
 async function describeOffsets(
-  { coordinator, leaders }: GroupDependencies,
+  { coordinator }: GroupDependencies,
   groupId: string,
   topics: readonly groups.MemberPartitions[],
 ): Promise<Response> {
   const found = coordinator.shardForMembers(groupId);
   if (!found.ok) return refused(found);
-  if (!(await leaders.confirm(found.shard.partition))) return refused(notCoordinator);
   const { catalog, shareProgress, clock } = coordinator;
   const state = found.shard.committed.shareGroups.get(groupId);
   const keys = topics.flatMap(({ topic, partitions }) =>

@@ -8,6 +8,7 @@ import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import { ofGroups } from '../response-source.ts';
 import { commonFields } from './described-group.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { mapGroups } from './in-slices.ts';
@@ -16,7 +17,7 @@ import { topologyNeed, topologyRefusal } from './streams-group-heartbeat.ts';
 type Request = groups.StreamsGroupDescribeRequest;
 type Response = groups.StreamsGroupDescribeResponse;
 
-const ofGroups: Rule<Request, Response> = eachItem([need('describe', 'group')], {
+const onGroups: Rule<Request, Response> = eachItem([need('describe', 'group')], {
   of: ['groupIds', 'groups'],
   resources: (group) => ({ group }),
   refused: (groupId, refusal) => ({ ...errorFields(refusal), ...nothingOf(groupId) }),
@@ -27,12 +28,13 @@ const descriptionNotStored = 1;
 
 export const streamsGroupDescribeApi = defineApi(groupMethods.streamsGroupDescribe, {
   cost: largeCost,
+  source: ofGroups,
   limitsRepeats: true,
   // A group with topics that the client may not describe is denied as a whole, without naming those topics.
   rule: {
-    needs: [...ofGroups.needs, topologyNeed],
+    needs: [...onGroups.needs, topologyNeed],
     apply: (access, request, handle) =>
-      mapAwaitable(ofGroups.apply(access, request, handle), async (described) => ({
+      mapAwaitable(onGroups.apply(access, request, handle), async (described) => ({
         groups: await access.checkEach(described.groups, (group) => {
           if (topologyRefusal(access, group.topology) === undefined) return group;
           const message = 'The description of a streams group needs Describe on all topics of its topology.';

@@ -16,9 +16,9 @@ import type { KafkaCaller } from '../kafka/kafka-api.ts';
 import { admitMember, withAdmittedHints } from '../limits/group-growth.ts';
 import { smallCost } from '../limits/request-costs.ts';
 import type { RequestDependencies } from '../request-dependencies.ts';
+import { fromCoordinator, notCoordinator, ofMembership } from '../response-source.ts';
 import { noError, type WireError, wireError } from './group-dependencies.ts';
 import { heartbeatWaitMsMax, reportIn } from './heartbeat.ts';
-import { mayBeReplaced, notCoordinator } from './replaced-coordinator.ts';
 import { invalidHeartbeat } from './streams-heartbeat-checks.ts';
 
 type Request = groups.StreamsGroupHeartbeatRequest;
@@ -52,6 +52,7 @@ const waitingIntervalMs = 500;
 
 export const streamsGroupHeartbeatApi = defineApi(groupMethods.streamsGroupHeartbeat, {
   cost: smallCost,
+  source: ofMembership,
   rule: {
     needs: [
       membership,
@@ -74,7 +75,8 @@ export const streamsGroupHeartbeatApi = defineApi(groupMethods.streamsGroupHeart
   if (refusal !== undefined) return failedInKafka(errorFields(refusal));
   const problem = requestProblem(request);
   if (problem !== undefined) return failedInKafka(wireError('INVALID_REQUEST', problem));
-  const result = await serveStreamsHeartbeat(deps, groupId, heartbeatOf(request, caller), 0, caller);
+  const serve = () => serveStreamsHeartbeat(deps, groupId, heartbeatOf(request, caller), 0, caller);
+  const result = await fromCoordinator(deps, caller, ofMembership(request), serve, () => notCoordinator);
   if (!result.ok) return failedInKafka(wireError(result.error, result.message));
   const { heartbeatIntervalMs } = deps.groups.coordinator.settings.streams(groupId);
   return {
@@ -133,7 +135,6 @@ async function serveStreamsHeartbeat(
   const admitted = withAdmittedHints(deps, groupId, heartbeat, caller);
   const result = await coordinator.streamsGroups.heartbeat(groupId, admitted, maxWaitMs, creatingAs(deps, caller));
   if (!result.ok) return result;
-  if (await mayBeReplaced(deps.groups, groupId)) return notCoordinator;
   if (result.status.length === 0 && !result.endpoints?.length) return result;
   // The status and the endpoints name topics of the group's topology, which only a first heartbeat contains.
   const found = coordinator.shardFor(groupId);

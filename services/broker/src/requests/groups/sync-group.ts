@@ -5,12 +5,14 @@ import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { orNull } from '../kafka/wire-values.ts';
 import { smallCost } from '../limits/request-costs.ts';
+import { ofMembership } from '../response-source.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
 const noAssignment = new Uint8Array(0);
 
 export const syncGroupApi = defineApi(groupMethods.syncGroup, {
   cost: smallCost,
+  source: ofMembership,
   rule: wholeRequest(
     [need('read', 'group')],
     ({ groupId }) => ({ group: groupId }),

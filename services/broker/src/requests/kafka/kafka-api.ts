@@ -25,6 +25,8 @@ export type KafkaResult<Response> =
 /** The client that sent a request. */
 export interface KafkaCaller extends Caller {
   readonly clientId: string;
+  /** The version of ApiVersions, if the connection has sent that request but no Metadata since. */
+  readonly handshakeVersion?: number | undefined;
 }
 
 export interface KafkaCall<Request, Response> {
@@ -90,6 +92,14 @@ export function kafkaApi<Request extends Fields, Response extends Fields>(
  */
 export type ErrorHandler = (error: unknown, name: string) => string | undefined;
 
+const closingReasons = new WeakMap<object, string>();
+
+/** Makes `simpleApi` close the connection after this response. */
+export function lastResponse<Response extends object>(response: Response, reason: string): Response {
+  closingReasons.set(response, reason);
+  return response;
+}
+
 /** An API whose handler returns its response. */
 export function simpleApi<Request extends Fields, Response extends Fields>(
   api: Api<Request, Response>,
@@ -105,10 +115,12 @@ export function simpleApi<Request extends Fields, Response extends Fields>(
       const reason = options.onError(error, api.name) ?? `${api.name} failed unexpectedly`;
       respond({ kind: 'close', reason });
     };
+    const responded = (response: Encodable<Response>): void =>
+      respond({ kind: 'response', response, closing: closingReasons.get(response) });
     try {
       const result = handle(request, version, caller);
-      if (result instanceof Promise) result.then((response) => respond({ kind: 'response', response }), failed);
-      else respond({ kind: 'response', response: result });
+      if (result instanceof Promise) result.then(responded, failed);
+      else responded(result);
     } catch (error) {
       failed(error);
     }

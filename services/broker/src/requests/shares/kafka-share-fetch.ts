@@ -3,6 +3,7 @@ import type { shares } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
 import { invalidRequest, type ShareError } from '../../shares/core/share-rules.ts';
 import { type WireError, wireError } from '../groups/group-dependencies.ts';
+import { respondWithoutRecords } from '../kafka/empty-response.ts';
 import { type KafkaApi, type KafkaCall, kafkaApi } from '../kafka/kafka-api.ts';
 import type { KafkaDependencies } from '../kafka/kafka-dependencies.ts';
 import { nodeEndpointsOf, orNull, outcomeOf } from '../kafka/wire-values.ts';
@@ -107,7 +108,9 @@ function serveFetch(
       if (quotas.isActive) quotas.fetch.use(caller, sizeBytes);
       const listed = isClosing ? [] : named.map((partition) => session.resultOf(partition));
       const response = { ...fetchResponseOf(deps, session, [...listed, ...partitions], acknowledged), throttleTimeMs };
-      respond({ kind: 'response', response, borrowed: partitions.flatMap(({ records }) => records) });
+      const borrowed = partitions.flatMap(({ records }) => records);
+      if (borrowed.length > 0) respond({ kind: 'response', response, borrowed });
+      else respondWithoutRecords(deps, respond, response);
     };
     const wantsNothing = request.maxRecords <= 0 || request.maxBytes <= 0 || session.isEmpty;
     if (isClosing || throttleTimeMs > 0 || wantsNothing) return send(emptyDelivery);

@@ -42,10 +42,13 @@ async function addPartitions(
   const { coordinator } = deps.transactions;
   const sender = senderOf(request, caller);
   const addition = { producer: sender.producer, topics, protocol: 1 } as const;
-  const result =
-    admitAddition(deps, addition, caller) ??
-    (await coordinator.addPartitions(request.transactionalId, addition, sender));
-  return result === true ? 'NONE' : result.error;
+  const add = async (): Promise<KafkaErrorName> => {
+    const result =
+      admitAddition(deps, addition, caller) ??
+      (await coordinator.addPartitions(request.transactionalId, addition, sender));
+    return result === true ? 'NONE' : result.error;
+  };
+  return coordinator.confirmation.runOrRefuse(request.transactionalId, add, 'NOT_COORDINATOR');
 }
 
 const writeTransaction = need('write', 'transactional-id');

@@ -10,6 +10,7 @@ import { type GroupDependencies, noError, wireError } from '../groups/group-depe
 import { offsetCommitApi } from '../groups/offset-commit.ts';
 import { admitOffsets } from '../limits/group-growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import { ofGroup } from '../response-source.ts';
 
 type Request = transactions.CommitTransactionOffsetsRequest;
 
@@ -22,6 +23,7 @@ const topicIdVersion = 6;
 
 export const commitTransactionOffsetsApi = defineApi(transactionMethods.commitTransactionOffsets, {
   cost: largeCost,
+  source: ({ commit }) => (commit === undefined ? 'broker' : ofGroup(commit)),
   rule: {
     needs: [writeTransaction, ...offsetCommitApi.rule.needs],
     apply: (access, request, handle) => {
@@ -89,7 +91,7 @@ export interface CommitVariant {
 
 /** TxnOffsetCommit: responds when the offsets are replicated. They take effect when the transaction is committed. */
 async function commitTransactionOffsets(
-  { groups: { coordinator, leaders }, links }: TransactionOffsetDependencies,
+  { groups: { coordinator }, links }: TransactionOffsetDependencies,
   { transactionalId, producer, commit }: Request,
   { isRegistered = false, knowsAbsentGroups = false }: CommitVariant = {},
 ): Promise<groups.OffsetCommitResponse> {
@@ -103,8 +105,7 @@ async function commitTransactionOffsets(
     return error === 'NOT_ENOUGH_REPLICAS' ? 'COORDINATOR_NOT_AVAILABLE' : error;
   };
   const member = { groupId, claim: { memberId, instanceId, generation } };
-  const isCurrent = (partition: Partition) => leaders.confirm(partition);
-  const results = await commitOffsetsInTransaction(coordinator, member, offsets, { producer, join }, isCurrent);
+  const results = await commitOffsetsInTransaction(coordinator, member, offsets, { producer, join });
   const errors = results.map((error) =>
     error === 'GROUP_ID_NOT_FOUND' && !knowsAbsentGroups ? 'ILLEGAL_GENERATION' : error,
   );

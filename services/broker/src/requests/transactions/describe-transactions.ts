@@ -7,11 +7,13 @@ import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { noError, wireError } from '../groups/group-dependencies.ts';
 import { largeCost } from '../limits/request-costs.ts';
+import { ofTransactions } from '../response-source.ts';
 import { isOpen, stateNames } from './list-transactions.ts';
 import type { TransactionDependencies } from './transaction-dependencies.ts';
 
 export const describeTransactionsApi = defineApi(transactionMethods.describeTransactions, {
   cost: largeCost,
+  source: ofTransactions,
   limitsRepeats: true,
   rule: eachItem([need('describe', 'transactional-id')], {
     of: ['transactionalIds', 'transactions'],
@@ -54,7 +56,7 @@ function describe(
 ): transactions.DescribedTransaction {
   const found = coordinator.describe(transactionalId);
   if ('error' in found) return { ...wireError(found.error), ...nothingOf(transactionalId) };
-  const { status, timeoutMs, startedMs, producer, ending } = found;
+  const { status, timeoutMs, startedMs, producer, ending, previous, protocol } = found;
   const topics = withTopics(found.topics, ending?.topics ?? []) ?? found.topics;
   return {
     ...noError,
@@ -64,6 +66,7 @@ function describe(
     startedMs: isOpen(status) ? startedMs : -1,
     lastStartedMs: startedMs,
     producer,
+    decided: protocol === 2 && status !== 'empty' ? previous : undefined,
     topics: topics
       .filter(({ name }) => access.allows('describe', 'topic', name))
       .map(({ name, partitions }) => ({ topic: name, partitions: [...partitions] })),

@@ -5,6 +5,7 @@ import { need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { noError, wireError } from '../groups/group-dependencies.ts';
 import { smallCost } from '../limits/request-costs.ts';
+import { ofTransaction } from '../response-source.ts';
 import { closing } from './kafka-errors.ts';
 import type { TransactionDependencies } from './transaction-dependencies.ts';
 
@@ -13,6 +14,7 @@ const secondProtocolVersion = 5;
 
 export const endTransactionApi = defineApi(transactionMethods.endTransaction, {
   cost: smallCost,
+  source: ofTransaction,
   rule: wholeRequest(
     [need('write', 'transactional-id')],
     ({ transactionalId }) => ({ 'transactional-id': transactionalId }),

@@ -16,7 +16,18 @@ export interface TransactionPeer {
 }
 
 /** Called by a partition leader before it appends the first records of a transaction. */
-export async function joinTransaction(
+export function joinTransaction(
+  coordinator: TransactionCoordinator,
+  request: replication.JoinTransactionRequest,
+): Promise<replication.JoinTransactionResponse> {
+  const isFrequent = ({ errorCode }: replication.JoinTransactionResponse): boolean =>
+    request.isRegistered && (errorCode === errorCodes.NONE || errorCode === errorCodes.CONCURRENT_TRANSACTIONS);
+  const refusal = { errorCode: errorCodes.NOT_COORDINATOR };
+  const respond = (): Promise<replication.JoinTransactionResponse> => join(coordinator, request);
+  return coordinator.confirmation.runOrRefuse(request.transactionalId, respond, refusal, { isFrequent });
+}
+
+async function join(
   coordinator: TransactionCoordinator,
   { transactionalId, producerId, producerEpoch, topics, isRegistered }: replication.JoinTransactionRequest,
 ): Promise<replication.JoinTransactionResponse> {

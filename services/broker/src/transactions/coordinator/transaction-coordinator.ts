@@ -8,6 +8,7 @@ import {
   type Timer,
   type Timers,
   type TurnEnd,
+  within,
 } from '@naru/runtime';
 import type { MemoryBudget } from '../../memory/budget.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
@@ -16,6 +17,7 @@ import { ProducerIdsUnavailableError } from '../../metadata/producer-ids.ts';
 import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type { ShardConfirmation } from '../../state-topics/shard-confirmation.ts';
 import { Shards } from '../../state-topics/shards.ts';
 import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import { type AddPartitions, addPartitions, isInTransaction } from '../core/add-partitions.ts';
@@ -120,6 +122,10 @@ export class TransactionCoordinator {
     return this.#shards.active;
   }
 
+  get confirmation(): ShardConfirmation {
+    return this.#shards.confirmation;
+  }
+
   get allShards(): Iterable<TransactionShard> {
     return this.#shards.all;
   }
@@ -209,9 +215,7 @@ export class TransactionCoordinator {
   ): Promise<KafkaErrorName | undefined> {
     const found = await this.#shards.findLoaded(transactionalId, waitMsMax);
     if (!found.ok) return found.error;
-    const error = isInTransaction(found.shard.stateOf(transactionalId, this.#nowMs), { producer, topics });
-    if (error === undefined || error === 'CONCURRENT_TRANSACTIONS') return error;
-    return (await this.#confirmed(found.shard, { error })).error;
+    return isInTransaction(found.shard.stateOf(transactionalId, this.#nowMs), { producer, topics });
   }
 
   describe(transactionalId: string): Transaction | Refused {
@@ -240,7 +244,6 @@ export class TransactionCoordinator {
     const { clock, newProducerId } = this.#options;
     const untilMs = clock.monotonicMs() + waitMsMax;
     let producerId: number | undefined;
-    let hasWritten = false;
     for (;;) {
       const leftMs = untilMs - clock.monotonicMs();
       const found = await this.#shards.findLoaded(transactionalId, leftMs);
@@ -256,25 +259,16 @@ export class TransactionCoordinator {
         if (leftMs <= 0) return { error: 'CONCURRENT_TRANSACTIONS' };
         await shard.nextState(transactionalId, leftMs);
       } else if (decision.kind === 'answer') {
-        return hasWritten ? decision.answer : this.#confirmed(shard, decision.answer);
+        return decision.answer;
       } else if (decision.kind === 'take-producer-id') {
-        producerId = await newProducerId().catch(whenUnavailable);
+        producerId = await within({ runtime: this.#options }, writeTimeoutMs, newProducerId().catch(whenUnavailable));
         if (producerId === undefined) return { error: 'COORDINATOR_NOT_AVAILABLE' };
       } else {
         const outcome = await shard.write(transactionalId, decision.next);
         if (outcome !== 'committed') return { error: errorOf[outcome] };
         if (decision.answer !== undefined) return decision.answer;
-        hasWritten = true;
       }
     }
-  }
-
-  /**
-   * A coordinator that has been replaced cannot write, but it could respond from its outdated state (row 65). It would
-   * fence a producer that has continued with the successor, or take its commit for a retry of the previous one.
-   */
-  async #confirmed<Answer>(shard: TransactionShard, answer: Answer): Promise<Answer | Refused> {
-    return (await this.#options.leaders.confirm(shard.partition)) ? answer : { error: 'NOT_COORDINATOR' };
   }
 
   get #nowMs(): number {

@@ -37,6 +37,7 @@ const metadata = translate(brokerMethods.metadata, async ({ topics, allTopics },
       brokerEpoch: -1,
     })),
     topics: response.topics.map((topic) => topicOf(topic, hasEpochs)),
+    ...(response.isIsolated && { mayBeOutdated: true, isIsolated: true }),
   };
 });
 

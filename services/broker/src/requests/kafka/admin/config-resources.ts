@@ -3,6 +3,7 @@ import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { clusterRefusal } from '../../authorization/access.ts';
 import { need } from '../../authorization/required-acls.ts';
 import { largeCost } from '../../limits/request-costs.ts';
+import { unlessIsolated } from '../../response-source.ts';
 import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
 import { unexpected } from '../unexpected-error.ts';
@@ -36,20 +37,22 @@ export function listConfigResourcesApi(deps: KafkaDependencies): KafkaApi {
     needs: describeConfigs,
     onError: unexpected(deps.logger),
   } as const;
-  return simpleApi(apis.listConfigResources, options, ({ resourceTypes }, version, caller) => {
-    const refusal = clusterRefusal(deps, describeConfigs, caller);
-    if (refusal !== undefined) return { errorCode: errorCodes[refusal.error], configResources: [] };
-    const all = version < typesVersion ? [clientMetrics] : Object.keys(namesOf).map(Number);
-    const types = resourceTypes.length === 0 ? all : [...new Set(resourceTypes)];
-    if (types.some((type) => namesOf[type] === undefined)) {
-      return { errorCode: errorCodes.UNSUPPORTED_VERSION, configResources: [] };
-    }
-    const { image } = deps.admin.publisher;
-    return {
-      errorCode: errorCodes.NONE,
-      configResources: types.flatMap((resourceType) =>
-        [...(namesOf[resourceType]?.(image) ?? [])].map((resourceName) => ({ resourceType, resourceName })),
-      ),
-    };
-  });
+  return simpleApi(apis.listConfigResources, options, ({ resourceTypes }, version, caller) =>
+    unlessIsolated(deps, caller, () => {
+      const refusal = clusterRefusal(deps, describeConfigs, caller);
+      if (refusal !== undefined) return { errorCode: errorCodes[refusal.error], configResources: [] };
+      const all = version < typesVersion ? [clientMetrics] : Object.keys(namesOf).map(Number);
+      const types = resourceTypes.length === 0 ? all : [...new Set(resourceTypes)];
+      if (types.some((type) => namesOf[type] === undefined)) {
+        return { errorCode: errorCodes.UNSUPPORTED_VERSION, configResources: [] };
+      }
+      const { image } = deps.admin.publisher;
+      return {
+        errorCode: errorCodes.NONE,
+        configResources: types.flatMap((resourceType) =>
+          [...(namesOf[resourceType]?.(image) ?? [])].map((resourceName) => ({ resourceType, resourceName })),
+        ),
+      };
+    }),
+  );
 }

@@ -2,6 +2,7 @@ import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-p
 import type { broker } from '@naru/rpc';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { fetchNeeds } from '../../fetch/fetch-stream-session.ts';
+import { respondWithoutRecords } from '../empty-response.ts';
 import { type KafkaApi, type KafkaCall, kafkaApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
 import { type LeaderHint, nodeEndpointsOf } from '../wire-values.ts';
@@ -102,9 +103,11 @@ class KafkaFetch {
       forgotten: this.#plan.forgotten.map((each) => ({ topic: this.#nameOf(each) ?? '', partition: each.partition })),
       partitions,
     };
-    return this.#reader.fetch(fetch, (results) =>
-      respond({ kind: 'response', response: this.#response(results), borrowed: results.flatMap((one) => one.records) }),
-    );
+    return this.#reader.fetch(fetch, (results) => {
+      const [response, borrowed] = [this.#response(results), results.flatMap((one) => one.records)];
+      if (borrowed.length > 0) respond({ kind: 'response', response, borrowed });
+      else respondWithoutRecords(this.#deps, respond, response);
+    });
   }
 
   /**

@@ -3,6 +3,7 @@ import type { broker } from '@naru/rpc';
 import { Access } from '../../authorization/access.ts';
 import { largeCost } from '../../limits/request-costs.ts';
 import { metadataApi } from '../../metadata.ts';
+import { unlessIsolated } from '../../response-source.ts';
 import { topicOperations } from '../authorized-operations.ts';
 import { type KafkaApi, type KafkaCaller, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
@@ -27,7 +28,9 @@ export function describeTopicPartitionsApi(deps: KafkaDependencies): KafkaApi {
     needs: metadataApi.rule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return simpleApi(apis.describeTopicPartitions, options, (request, _, caller) => page(deps, request, caller));
+  return simpleApi(apis.describeTopicPartitions, options, (request, _, caller) =>
+    unlessIsolated(deps, caller, () => page(deps, request, caller)),
+  );
 }
 
 async function page(

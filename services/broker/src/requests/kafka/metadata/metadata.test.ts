@@ -28,6 +28,7 @@ async function errorOf(version: number): Promise<number | undefined> {
   const deps = {
     authorizer: everythingAllowed,
     admin: { publisher },
+    currency: { check: () => 'current' },
     memory: { noteClient: (_) => {} },
     scheduler: new TurnScheduler({ clock, timers }),
     logger: silentLogger,

@@ -230,6 +230,12 @@ export interface MetadataRequest {
   /** Ignored if all_topics is set. A topic that does not exist is returned with UNKNOWN_TOPIC_OR_PARTITION. */
   topics: string[];
   allTopics: boolean;
+  /** The client reads may_be_outdated. Without this field, an isolated broker refuses the call with UNAVAILABLE. */
+  acceptsOutdated?:
+    | boolean
+    | undefined;
+  /** If the response may be outdated, the broker also serves the later calls of this connection from that metadata. */
+  inspects?: boolean | undefined;
 }
 
 export interface MetadataResponse {
@@ -238,6 +244,12 @@ export interface MetadataResponse {
   controllerId: number;
   brokers: BrokerMetadata[];
   topics: TopicMetadata[];
+  /** The broker reaches neither the coordinators nor most brokers. Prefer the response of any other broker. */
+  mayBeOutdated?:
+    | boolean
+    | undefined;
+  /** Set with may_be_outdated. False if the brokers that do not respond refuse connections, as stopped brokers do. */
+  isIsolated?: boolean | undefined;
 }
 
 export interface BrokerMetadata {
@@ -2428,7 +2440,7 @@ export const EpochEnd: MessageFns<EpochEnd> = {
 };
 
 function createBaseMetadataRequest(): MetadataRequest {
-  return { topics: [], allTopics: false };
+  return { topics: [], allTopics: false, acceptsOutdated: undefined, inspects: undefined };
 }
 
 export const MetadataRequest: MessageFns<MetadataRequest> = {
@@ -2438,6 +2450,12 @@ export const MetadataRequest: MessageFns<MetadataRequest> = {
     }
     if (message.allTopics !== false) {
       writer.uint32(16).bool(message.allTopics);
+    }
+    if (message.acceptsOutdated !== undefined) {
+      writer.uint32(24).bool(message.acceptsOutdated);
+    }
+    if (message.inspects !== undefined) {
+      writer.uint32(32).bool(message.inspects);
     }
     return writer;
   },
@@ -2471,6 +2489,22 @@ export const MetadataRequest: MessageFns<MetadataRequest> = {
             message.allTopics = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.acceptsOutdated = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.inspects = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2485,7 +2519,7 @@ export const MetadataRequest: MessageFns<MetadataRequest> = {
 };
 
 function createBaseMetadataResponse(): MetadataResponse {
-  return { clusterId: "", controllerId: 0, brokers: [], topics: [] };
+  return { clusterId: "", controllerId: 0, brokers: [], topics: [], mayBeOutdated: undefined, isIsolated: undefined };
 }
 
 export const MetadataResponse: MessageFns<MetadataResponse> = {
@@ -2501,6 +2535,12 @@ export const MetadataResponse: MessageFns<MetadataResponse> = {
     }
     for (const v of message.topics) {
       TopicMetadata.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.mayBeOutdated !== undefined) {
+      writer.uint32(40).bool(message.mayBeOutdated);
+    }
+    if (message.isIsolated !== undefined) {
+      writer.uint32(48).bool(message.isIsolated);
     }
     return writer;
   },
@@ -2548,6 +2588,22 @@ export const MetadataResponse: MessageFns<MetadataResponse> = {
             }
 
             message.topics.push(TopicMetadata.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.mayBeOutdated = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.isIsolated = reader.bool();
             continue;
           }
         }

@@ -91,6 +91,11 @@ export interface DescribedTransaction {
   topics: TransactionPartitions[];
   /** The start of the open or the last transaction, in milliseconds since the epoch; 0 or -1: none is known. */
   lastStartedMs: number;
+  /**
+   * In the Prepare and Complete states: the id and epoch in the records of the transaction that has this outcome.
+   * Absent in the first transaction protocol, whose transactions share an epoch, and before release 0.10.0.
+   */
+  decided?: Producer | undefined;
 }
 
 export interface TransactionPartitions {
@@ -673,6 +678,7 @@ function createBaseDescribedTransaction(): DescribedTransaction {
     producer: undefined,
     topics: [],
     lastStartedMs: 0,
+    decided: undefined,
   };
 }
 
@@ -704,6 +710,9 @@ export const DescribedTransaction: MessageFns<DescribedTransaction> = {
     }
     if (message.lastStartedMs !== 0) {
       writer.uint32(72).int64(message.lastStartedMs);
+    }
+    if (message.decided !== undefined) {
+      Producer.encode(message.decided, writer.uint32(82).fork()).join();
     }
     return writer;
   },
@@ -791,6 +800,14 @@ export const DescribedTransaction: MessageFns<DescribedTransaction> = {
             }
 
             message.lastStartedMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.decided = Producer.decode(reader, reader.uint32());
             continue;
           }
         }
