@@ -332,7 +332,7 @@ groups:
           summary: "{{ $value }} partitions have a hanging transaction"
           description: >-
             A transaction has been open for longer than its timeout allows. It blocks read_committed consumers and
-            compaction. Find it with kafka-transactions.sh find-hanging, and abort it.
+            compaction. Find it with kafka-transactions.sh find-hanging, and commit or abort it.
           runbook: docs/operations/alerts.md#narutransactionshang
 
   - name: naru-groups

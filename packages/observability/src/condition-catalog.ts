@@ -418,7 +418,7 @@ const catalog = {
     of: ['broker'],
     severity: 'warning',
     why: 'An overdue transaction blocks `read_committed` consumers and compaction.',
-    remedy: 'Find it with `kafka-transactions.sh find-hanging`, and abort it.',
+    remedy: 'Find it with `kafka-transactions.sh find-hanging`, and commit or abort it.',
     alerts: ['NaruTransactionsHang'],
   },
   'consumers-lagging': {

@@ -2,7 +2,7 @@
 import { Client } from '@naru/client';
 import { BatchBuilder } from '@naru/record';
 import { expect, test } from 'vitest';
-import { coordinated, openTransactions } from '../../../services/client/src/admin/hanging-transactions.ts';
+import { openTransactions, transactionFates } from '../../../services/client/src/admin/hanging-transactions.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
 const at = { topic: 'orders', partition: 0 };
@@ -33,8 +33,11 @@ test('a hanging transaction is found and aborted; a transaction known to a coord
     await transaction.send({ ...at, value: 'known' });
     const both = await open();
     expect(both.map(({ start }) => start)).toEqual([0n, 1n]);
-    const ownerOf = await coordinated(admin, both);
-    expect(both.map((one) => ownerOf(one)?.transactionalId)).toEqual([undefined, 'shop']);
+    const fateOf = await transactionFates(admin, both);
+    expect(both.map(fateOf)).toMatchObject([
+      { kind: 'unknown' },
+      { kind: 'running', owner: { transactionalId: 'shop' } },
+    ]);
     await admin.abortTransaction({ ...at, producerId: 7, producerEpoch: 3 });
     expect((await open()).map(({ start }) => start)).toEqual([1n]);
     await transaction.commit();

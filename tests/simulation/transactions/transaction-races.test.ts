@@ -1,7 +1,7 @@
 // Rows 43–45: orders of events that random faults almost never produce.
 import { errorCodes } from '@naru/kafka-protocol';
 import { expect, test } from 'vitest';
-import { coordinated, openTransactions } from '../../../services/client/src/admin/hanging-transactions.ts';
+import { openTransactions, transactionFates } from '../../../services/client/src/admin/hanging-transactions.ts';
 import { firstBatch, states, TransactionStage, topic, transactionalId } from './transaction-stage.ts';
 
 test('a coordinator that has not heard of its successor cannot let a late batch in', async () => {
@@ -64,8 +64,8 @@ async function withDelayedMarker() {
 test('a committed transaction whose marker is late is not taken for hanging when the next one has begun', async () => {
   const { stage, sim } = await withDelayedMarker();
   const open = openTransactions(await sim.complete(stage.admin.describeProducers([{ topic, partition: 0 }]).settled()));
-  const ownerOf = await sim.complete(coordinated(stage.admin, open));
-  expect(open.map(ownerOf)).toMatchObject([{ transactionalId }]);
+  const fateOf = await sim.complete(transactionFates(stage.admin, open));
+  expect(open.map(fateOf)).toMatchObject([{ kind: 'running', owner: { transactionalId } }]);
 });
 
 test('the records of the next transaction wait for the markers of the one before', async () => {

@@ -11,6 +11,7 @@ import { announceUncleanElection } from '../doctor/loss-notice.ts';
 import { type FlagValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { partitionOf, readList } from '../partition-file.ts';
 import { partitionName, partitionNames } from '../partitions.ts';
+import { repairElectedLogs } from '../transactions/hanging.ts';
 
 const flags = {
   ...bootstrapFlags,
@@ -88,6 +89,8 @@ async function elect(
   if (elected.length > 0) {
     const names = partitionNames(elected, ', ');
     process.stdout.write(`Successfully completed leader election (${kind}) for partitions ${names}\n`);
+    const logs = elected.map(({ topic, partition }) => ({ topic, partition }));
+    if (type === 'unclean') for (const line of await repairElectedLogs(admin, logs)) process.stdout.write(`${line}\n`);
   }
   if (notNeeded.length > 0) {
     process.stdout.write(`Valid replica already elected for partitions ${partitionNames(notNeeded, ', ')}\n`);

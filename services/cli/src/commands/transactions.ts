@@ -1,20 +1,29 @@
 import type { Admin, TopicPartition, TransactionToAbort } from '@naru/client';
-import { coordinated, type OpenTransaction, openTransactions } from '@naru/client';
+import { endHangingTransaction, type OpenTransaction, openTransactions, transactionFates } from '@naru/client';
 import { type Command, CommandError } from '../command.ts';
 import { withClient } from '../connection.ts';
 import { parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { partitionName, partitionNames, sortedPartitions } from '../partitions.ts';
 import { tabbedTable } from '../table.ts';
-import { type Action, actionNames, actionOf, flags, required, type Values } from '../transactions/flags.ts';
+import {
+  type Action,
+  actionNames,
+  actionOf,
+  flags,
+  required,
+  type ValueFlag,
+  type Values,
+} from '../transactions/flags.ts';
+import { checkOutcome, checkTransactions, type Outcome } from '../transactions/hanging.ts';
 
 const minuteMs = 60_000;
 const epochMax = 32_767;
 
 export const command: Command<typeof flags> = {
   name: 'transactions',
-  summary: 'Lists and describes transactions, finds hanging ones and aborts them.',
+  summary: 'Lists and describes transactions, finds hanging ones and ends them.',
   usage:
-    'kafka-transactions.sh --bootstrap-server <host:port> list|describe|describe-producers|abort|find-hanging|forceTerminateTransaction [flags]',
+    'kafka-transactions.sh --bootstrap-server <host:port> list|describe|describe-producers|abort|commit|find-hanging|forceTerminateTransaction [flags]',
   flags,
   positionalMax: 1,
   actions: actionNames,
@@ -31,7 +40,8 @@ const actions: { readonly [Name in Action]: (values: Values) => (admin: Admin) =
   list,
   describe,
   'describe-producers': describeProducers,
-  abort,
+  abort: (values) => end(values, 'abort'),
+  commit: (values) => end(values, 'commit'),
   'find-hanging': findHanging,
   forceTerminateTransaction: forceTerminate,
 };
@@ -88,35 +98,22 @@ function describeProducers(values: Values) {
   };
 }
 
-/** Rejects a transaction that a coordinator knows, because the rest of that transaction could still be committed. */
-function abort(values: Values) {
+/** Ends a hanging transaction in one partition. */
+function end(values: Values, outcome: Outcome) {
   const partition = partitionOf(values);
+  if (outcome === 'commit') required(values, 'start-offset');
   const start = optionalNumber(values, 'start-offset');
   const named = start === undefined ? namedTransaction(values, partition) : undefined;
+  const isMeant = (one: OpenTransaction): boolean =>
+    named === undefined ? one.start === BigInt(start ?? -1) : one.producer.producerId === named.producerId;
   return async (admin: Admin): Promise<void> => {
-    const open = openTransactions(await admin.describeProducers([partition]).orThrow());
-    const found = open.find((one) =>
-      named === undefined ? one.start === BigInt(start ?? -1) : one.producer.producerId === named.producerId,
-    );
-    if (found === undefined && named === undefined) {
-      const where = `starting at offset ${start} on partition ${partitionName(partition)}`;
-      throw new CommandError(`Could not find any open transactions ${where}`);
-    }
-    const owner = found && (await coordinated(admin, [found]))(found);
-    if (owner !== undefined) {
-      const { transactionalId, state } = owner;
-      const fix = `kafka-transactions.sh forceTerminateTransaction --transactionalId ${transactionalId}`;
-      throw new CommandError(
-        `the transaction belongs to transactional id '${transactionalId}' and is not hanging (${state}): its coordinator aborts it after its timeout, or immediately with ${fix}`,
-      );
-    }
-    await admin.abortTransaction(named ?? toAbort(found as OpenTransaction));
+    const [found] = await checkTransactions(admin, [partition], isMeant);
+    if (found !== undefined) checkOutcome(found, outcome, values.force === true);
+    if (named !== undefined) return admin.abortTransaction(named);
+    if (found !== undefined) return endHangingTransaction(admin, found, outcome);
+    const where = `starting at offset ${start} on partition ${partitionName(partition)}`;
+    throw new CommandError(`Could not find any open transactions ${where}`);
   };
-}
-
-function toAbort({ topic, partition, producer }: OpenTransaction): TransactionToAbort {
-  const { producerId, producerEpoch, coordinatorEpoch } = producer;
-  return { topic, partition, producerId, producerEpoch, coordinatorEpoch };
 }
 
 function namedTransaction(values: Values, partition: TopicPartition): TransactionToAbort {
@@ -157,8 +154,8 @@ function findHanging(values: Values) {
     const described = await admin.describeProducers(searched, { brokerId }).orThrow();
     const beforeMs = Date.now() - minutes * minuteMs;
     const late = openTransactions(described).filter(({ producer }) => producer.lastActiveAt.getTime() < beforeMs);
-    const ownerOf = await coordinated(admin, late);
-    printHanging(late.filter((one) => ownerOf(one) === undefined));
+    const fateOf = await transactionFates(admin, late);
+    printHanging(late.filter((one) => fateOf(one).kind !== 'running'));
   };
 }
 
@@ -186,7 +183,7 @@ function partitionOf(values: Values): TopicPartition {
   return { topic: required(values, 'topic'), partition: wholeNumber('partition', required(values, 'partition'), 0) };
 }
 
-function optionalNumber(values: Values, name: keyof Values): number | undefined {
+function optionalNumber(values: Values, name: ValueFlag): number | undefined {
   const text = values[name];
   return text === undefined ? undefined : wholeNumber(name, text, 0);
 }

@@ -5,6 +5,7 @@ import { CommandError } from '../command.ts';
 import { announceUncleanElection } from '../doctor/loss-notice.ts';
 import { remark } from '../flags.ts';
 import { partitionName, partitionNames, sortedPartitions } from '../partitions.ts';
+import { repairElectedLogs } from '../transactions/hanging.ts';
 import { print } from './progress-display.ts';
 import type { RebalanceValues } from './rebalance-flags.ts';
 import { isConfirmed } from './rebalance-run.ts';
@@ -94,6 +95,8 @@ export async function giveUp(
     await elect(admin, moves);
   }
   print(`These partitions have a leader again: ${partitionNames(lost, ', ')}`);
+  const logs = lost.map(({ topic, partition }) => ({ topic, partition }));
+  for (const line of await repairElectedLogs(admin, logs)) remark(line);
 }
 
 /** Checks all names before anything is changed. */

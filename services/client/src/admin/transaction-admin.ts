@@ -118,13 +118,13 @@ export class TransactionAdmin {
     return Promise.all(described);
   }
 
-  async abort(transaction: TransactionToAbort, limit: TimeLimit): Promise<void> {
+  async writeMarker(transaction: TransactionToAbort, committed: boolean, limit: TimeLimit): Promise<void> {
     checkAbort(transaction);
     const { topic, partition, producerId, producerEpoch, coordinatorEpoch = 0 } = transaction;
     const deadlineMs = limit.deadlineMs();
     const target = await this.#replicaOf({ topic, partition }, undefined, deadlineMs);
     const producer = { id: producerId, epoch: producerEpoch };
-    const marker = { topic, partition, producer, coordinatorEpoch, committed: false, raisesEpoch: false };
+    const marker = { topic, partition, producer, coordinatorEpoch, committed, raisesEpoch: false };
     const errorOf = ({ results }: transactions.WriteMarkersResponse): KafkaError | undefined =>
       toError(results[0]?.errorCode ?? 0, results[0]?.errorMessage ?? '', { topic, partition });
     const check = (response: transactions.WriteMarkersResponse): KafkaError | undefined => {
@@ -224,6 +224,7 @@ function toDescription(found: transactions.DescribedTransaction, coordinator: nu
     timeoutMs,
     startedAt: startedMs < 0 ? undefined : new Date(startedMs),
     ...(found.lastStartedMs > 0 && { lastStartedAt: new Date(found.lastStartedMs) }),
+    ...(found.decided && { decided: found.decided }),
     partitions: topics.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition }))),
   };
 }

@@ -40,6 +40,8 @@ export interface TransactionDescription extends TransactionListing {
   readonly startedAt: Date | undefined;
   /** When the open or the last transaction began. Brokers before release 0.4.0 do not report it over gRPC. */
   readonly lastStartedAt?: Date;
+  /** The id and epoch in the records of the transaction whose outcome `state` is, if they identify it. @internal */
+  readonly decided?: { readonly id: number; readonly epoch: number };
   /** The partitions of the open transaction. */
   readonly partitions: readonly TopicPartition[];
 }

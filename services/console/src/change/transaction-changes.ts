@@ -37,6 +37,11 @@ export function abortHangingTransaction(hanging: HangingTransactions): Planner {
     if (found === undefined) {
       throw new HttpError(409, `no transaction hangs at ${place}; abort a running transaction by its transactional id`);
     }
+    if (found.fate.kind === 'committed' || found.fate.kind === 'probably-committed') {
+      const fix = `kafka-transactions.sh commit --topic ${topic} --partition ${partition} --start-offset ${offset}`;
+      const was = found.fate.kind === 'committed' ? 'was' : 'was probably';
+      throw new HttpError(409, `the transaction at ${place} ${was} committed, and has lost its marker; run ${fix}`);
+    }
     const { producerId, producerEpoch, coordinatorEpoch, lastActiveAt } = found.producer;
     return {
       summary: `Abort the hanging transaction at ${place}.`,

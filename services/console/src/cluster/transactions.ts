@@ -1,5 +1,5 @@
 import type { TopicPartition } from '@naru/client';
-import { coordinated, type OpenTransaction, openTransactions } from '@naru/client';
+import { type OpenTransaction, openTransactions, type TransactionFate, transactionFates } from '@naru/client';
 import { HttpError } from '@naru/http';
 import type { ApiRequest } from '../api-route.ts';
 import type { HangingTransaction, TransactionPage } from '../api-types.ts';
@@ -54,7 +54,10 @@ export class HangingTransactions {
     );
   }
 
-  async find({ access }: ApiRequest, partitions: readonly TopicPartition[]): Promise<readonly OpenTransaction[]> {
+  async find(
+    { access }: ApiRequest,
+    partitions: readonly TopicPartition[],
+  ): Promise<readonly (OpenTransaction & { readonly fate: TransactionFate })[]> {
     // Producers are described with a request for each partition, so only partitions with unstable records are queried.
     const queries = partitions.map((partition) => ({ ...partition, spec: 'latest' as const }));
     const ends = await access.admin.listOffsets(queries);
@@ -69,10 +72,11 @@ export class HangingTransactions {
     }
     // With the user's permissions, a transaction whose id the user may not describe would appear to hang, and aborting
     // it in one partition would break its atomicity. The broker's permissions only remove entries from the result.
-    const ownerOf = await this.#clients.use(undefined, ({ admin }) => coordinated(admin, open));
+    const fateOf = await this.#clients.use(undefined, ({ admin }) => transactionFates(admin, open));
     const keyOf = ({ topic, partition, start }: OpenTransaction): string => `${topic}/${partition}/${start}`;
-    const unknown = new Set(open.filter((one) => ownerOf(one) === undefined).map(keyOf));
+    const unknown = new Set(open.filter((one) => fateOf(one).kind !== 'running').map(keyOf));
     // A transaction that ended between the two requests is unknown to its coordinator as well.
-    return unknown.size === 0 ? [] : (await describe()).filter((one) => unknown.has(keyOf(one)));
+    const hanging = unknown.size === 0 ? [] : (await describe()).filter((one) => unknown.has(keyOf(one)));
+    return hanging.map((one) => ({ ...one, fate: fateOf(one) }));
   }
 }

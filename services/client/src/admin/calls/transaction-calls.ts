@@ -52,7 +52,9 @@ export abstract class TransactionCalls {
    */
   abortTransaction(transaction: TransactionToAbort, options: AdminCallOptions = {}): Promise<void> {
     const { calls, transactionAdmin } = partsOf(this);
-    return calls.run(applies('abortTransaction'), options, (limit) => transactionAdmin.abort(transaction, limit));
+    return calls.run(applies('abortTransaction'), options, (limit) =>
+      transactionAdmin.writeMarker(transaction, false, limit),
+    );
   }
 
   /** Aborts the open transaction of a transactional id and fences its producer. */
