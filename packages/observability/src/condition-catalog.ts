@@ -104,7 +104,7 @@ const catalog = {
     severity: 'warning',
     why: 'Less than 15 % of the disk of a data directory is free, or its growth will fill it within four hours.',
     remedy:
-      'Enlarge the disk, run `naru rebalance`, or lower `retention.ms` or `retention.bytes` of large topics, which deletes their oldest records.',
+      'Enlarge the disk, run `naru rebalance`, or lower `retention.ms` or `retention.bytes` of large topics, which deletes their oldest records. `retention-held` names the share groups that keep old records.',
     alerts: ['NaruDiskFillsUp', 'NaruTopicFillsDisk'],
   },
   'memory-filling': {

@@ -54,6 +54,22 @@ async function stage(diskMebibytes: readonly number[], options: Partial<SmallDis
 }
 
 describe('freeing space needs none', { timeout: 60_000 }, () => {
+  test('after a restart on full disks, the default retention gives up the jobs of an abandoned group', async () => {
+    const { cluster, sim, admin, send, commit } = await stage([12, 12, 12]);
+    await sim.complete(admin.alterShareGroupOffsets('q', [{ topic: 'large', partition: 0, offset: 0n }]).orThrow());
+    await send(40);
+    await sim.runFor(65_000);
+    for (const space of cluster.spaces) space.fill();
+    await commit(0);
+    await sim.runFor(10_000);
+    for (const name of cluster.servers) cluster.kill(name);
+    for (const node of sim.nodes) node.setWallOffset(8 * 86_400_000);
+    for (const name of cluster.servers) cluster.start(name);
+    await sim.runFor(25_000);
+    await send(10);
+    expect(await sim.complete(admin.listGroupLosses('q'))).toMatchObject([{ lost: 40 }]);
+  });
+
   test('a full follower deletes records that it has not reached, and rejoins', async () => {
     const { cluster, sim, admin, send, space } = await stage([8, 40, 40]);
     await send(40);

@@ -17,6 +17,14 @@ async function atDay({ sim }: SimulatedCluster, day: number): Promise<void> {
   await sim.runFor(6_000);
 }
 
+/** A tenth of the disk stays free, so producers are not refused yet. */
+async function nearlyFill(cluster: SimulatedCluster, id: number): Promise<void> {
+  const { disk, runtime } = cluster.node(`b${id}`);
+  await cluster.sim.complete(runtime.disk.replaceFile('/foreign', new Uint8Array(18_000_000)));
+  disk.fillUpAfter(2_000_000);
+  await cluster.sim.runFor(8_000);
+}
+
 /** Broker 1 leads the topic. `coordinators` are the replicas of `__consumer_offsets`. */
 async function stage({ replicas = [1], coordinators = replicas as number[], brokerConfig = {}, configs = {} } = {}) {
   const brokers = Math.max(...replicas, ...coordinators);
@@ -56,13 +64,6 @@ async function stage({ replicas = [1], coordinators = replicas as number[], brok
     reported: async (name = 'retention-held'): Promise<string> => {
       const { nodes } = await admin((a) => a.describeConditions({ broker: cluster.leaderOf(topic, 0) as number }));
       return (nodes[0]?.conditions ?? []).flatMap((one) => (one.name === name ? one.text : [])).join();
-    },
-    /** A tenth of the disk stays free, so producers are not refused yet. */
-    nearlyFill: async (id: number): Promise<void> => {
-      const { disk } = cluster.node(`b${id}`);
-      await sim.complete(cluster.node(`b${id}`).runtime.disk.replaceFile('/foreign', new Uint8Array(18_000_000)));
-      disk.fillUpAfter(2_000_000);
-      await sim.runFor(8_000);
     },
   };
 }
@@ -175,11 +176,11 @@ describe('the jobs of share groups', () => {
   });
 
   test('records stay while a coordinator is unreachable, also on a short disk', async () => {
-    const { cluster, sim, send, starts, nearlyFill } = await stage({ coordinators: [2] });
+    const { cluster, sim, send, starts } = await stage({ coordinators: [2] });
     await send(['a']);
     cluster.crashBroker(2);
     await atDay(cluster, 8);
-    await nearlyFill(1);
+    await nearlyFill(cluster, 1);
     expect(await cluster.untilCondition(1, 'removal-withheld')).toContain('__consumer_offsets does not respond');
     expect(starts()).toEqual([0]);
     await cluster.restartBroker(2);
@@ -191,23 +192,23 @@ describe('the jobs of share groups', () => {
     const { job_holds } = supportedFeatures;
     onTestFinished(() => void Object.assign(supportedFeatures, { job_holds }));
     Object.assign(supportedFeatures, { job_holds: 0 });
-    const { cluster, send, starts, nearlyFill } = await stage({ replicas: [1, 2] });
+    const { cluster, send, starts } = await stage({ replicas: [1, 2] });
     await send(['a']);
     await atDay(cluster, 8);
     expect(await cluster.untilCondition(1, 'removal-withheld')).toContain('complete the upgrade');
-    await nearlyFill(2);
+    await nearlyFill(cluster, 2);
     expect(starts()).toEqual([1, 1]);
   });
 });
 
 describe('a disk that is about to fill', () => {
   test.each([1, 3])('the disk of broker %i costs an abandoned group its jobs', async (id) => {
-    const { cluster, send, work, starts, lost, nearlyFill } = await stage({ replicas: [1, 2, 3] });
+    const { cluster, send, work, starts, lost } = await stage({ replicas: [1, 2, 3] });
     await send(['a', 'bad']);
     await (await work()).stop();
     await send(['b', 'c']);
     await atDay(cluster, 8);
-    await nearlyFill(id);
+    await nearlyFill(cluster, id);
     expect([starts(), await lost()]).toEqual([[4, 4, 4], 3]);
   });
 
@@ -223,19 +224,19 @@ describe('a disk that is about to fill', () => {
   });
 
   test('a group with members loses its dead jobs, but never a waiting one', async () => {
-    const { cluster, send, work, starts, lost, nearlyFill, reported } = await stage({ configs: { 'segment.ms': 1 } });
+    const { cluster, send, work, starts, lost, reported } = await stage({ configs: { 'segment.ms': 1 } });
     await send(['bad']);
     await atDay(cluster, 0.1);
     await send(['slow']);
     await work();
     await atDay(cluster, 30);
     expect(starts()).toEqual([0]);
-    await nearlyFill(1);
+    await nearlyFill(cluster, 1);
     expect([starts(), await lost(), await reported()]).toEqual([[1], 1, expect.stringContaining('unfinished jobs')]);
   });
 
   test('a group is abandoned seven days after its last member, also for a new coordinator', async () => {
-    const { cluster, send, work, starts, nearlyFill } = await stage();
+    const { cluster, send, work, starts } = await stage();
     const worker = await work();
     await atDay(cluster, 5);
     await worker.stop();
@@ -244,7 +245,7 @@ describe('a disk that is about to fill', () => {
     cluster.crashBroker(1);
     await cluster.restartBroker(1);
     await atDay(cluster, 11);
-    await nearlyFill(1);
+    await nearlyFill(cluster, 1);
     expect(starts()).toEqual([0]);
     await atDay(cluster, 13);
     expect(starts()).toEqual([1]);
@@ -274,7 +275,7 @@ test('remote records count from their upload, and wait for a share group', async
   expect(await read()).toEqual([]);
 });
 
-test('a restored cluster expires nothing before it resumes, and then only by a stated retention', async () => {
+test.each(['resumes', 'lacks space'])('a restored cluster expires nothing before it %s', async (end) => {
   const disaster = await Disaster.start(1, checks);
   const { operator, cluster, sim } = disaster;
   const counts = async () => [(await disaster.read('stated')).length, (await disaster.read('unset')).length];
@@ -288,7 +289,8 @@ test('a restored cluster expires nothing before it resumes, and then only by a s
   await disaster.untilServing();
   expect(await cluster.untilCondition(1, 'removal-withheld')).toMatch(/stated-0.*naru backup resume/);
   expect(await counts()).toEqual([5, 5]);
-  await disaster.with((client) => client.admin().resumeBackup({ force: true }));
+  if (end === 'resumes') await disaster.with((client) => client.admin().resumeBackup({ force: true }));
+  else for (const id of cluster.brokerIds) await nearlyFill(cluster, id);
   await sim.runFor(8_000);
   expect(await counts()).toEqual([0, 5]);
   await atDay(cluster, 16);

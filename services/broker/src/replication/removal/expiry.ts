@@ -135,11 +135,13 @@ export class Expiry {
 
   /** The end of the records whose arrival and jobs another replica has already considered, and that it has deleted. */
   #decidedEnd(log: PartitionLog): number {
+    const { retained } = this.#context.recordedStart(log);
+    if (retained <= this.startOf(log)) return 0;
     const { brokers } = this.#options.image();
     const { replicas = [], state } = this.#context.partitionOf(log) ?? {};
     const hasOlderReplica = brokersWithout(brokers, 'job_holds').some((id) => replicas.includes(id));
     // After a loss, new records can have offsets below the recorded start.
-    return hasOlderReplica || lossyEpochOf(state) >= 0 ? 0 : this.#context.recordedStart(log).retained;
+    return hasOlderReplica || lossyEpochOf(state) >= 0 ? 0 : retained;
   }
 
   #isUnderMinIsr(log: PartitionLog): boolean {
