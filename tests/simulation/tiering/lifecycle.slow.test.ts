@@ -29,7 +29,7 @@ test.each(['replaced', 'behind', 'behind without the store'])(
 test.each(['shorter', 'different'])(
   'an unclean leader with a %s log continues after the remote records',
   async (kind) => {
-    const world = await tieredWorld({ 'unclean.leader.election.enable': 'true' });
+    const world = await tieredWorld({ 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' });
     const { cluster, sim, run, send, offload, wire, read, stage } = world;
     const [stale, others] = [world.leader(), world.followers()];
     await send(5);
