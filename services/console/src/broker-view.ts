@@ -1,5 +1,5 @@
 import type { Runtime } from '@naru/runtime';
-import type { BackupSummary, Timeline, TrafficName } from './api-types.ts';
+import type { Acl, BackupSummary, Timeline, TrafficName } from './api-types.ts';
 import type { Visitor } from './security/console-security.ts';
 
 /** The information that the broker serving the console has locally. */
@@ -15,6 +15,10 @@ export interface BrokerView {
   /** Whether the console may change anything: `console.write.enable`. */
   readonly isWritable: boolean;
   readonly hasAuthorizer: boolean;
+  /** Why the brokers would refuse to create this ACL. */
+  aclProblem(acl: Acl): string | undefined;
+  /** Why the brokers would refuse to create this user. */
+  userNameProblem(name: string): string | undefined;
   /** The broker's settings whose names begin with `console.`. */
   readonly settings: Readonly<Record<string, unknown>>;
   readonly history: ActivityHistory;

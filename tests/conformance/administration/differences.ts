@@ -225,6 +225,11 @@ function overruled(type: 'topic' | 'group', operation: keyof typeof aclOperation
 
 const clusterPermissions: readonly Difference[] = [
   {
+    subject: 'An ACL or a quota that [can never match](../security/authorization.md#rules-that-can-never-match)',
+    naru: 'INVALID_REQUEST',
+    kafka: 'Stores it',
+  },
+  {
     subject: 'DeleteTopics with Delete on the cluster, if an ACL denies Delete on the topic',
     naru: 'TOPIC_AUTHORIZATION_FAILED',
     kafka: 'Deletes the topic',

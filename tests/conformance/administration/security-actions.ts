@@ -20,6 +20,15 @@ const [literal, prefixed] = [3, 4];
 export const denied = 2;
 const allowed = 3;
 
+const { read, write, create, alter, all, describe } = aclOperations;
+const without = (...unused: number[]): number[] => Object.values(aclOperations).filter((one) => !unused.includes(one));
+const operationsOn: Readonly<Record<(typeof aclTypes)[keyof typeof aclTypes], readonly number[]>> = {
+  [aclTypes.topic]: without(),
+  [aclTypes.group]: without(write, create, alter),
+  [aclTypes.cluster]: without(read, write),
+  [aclTypes.transactionalId]: [all, write, describe],
+};
+
 export function allow(user: string, operation: number, resourceType: number, resourceName = 'kafka-cluster'): Acl {
   return {
     resourceType,
@@ -49,7 +58,9 @@ export function validAcl(choose: Choices): Acl {
     { resourceName: '*' },
     { resourceName: acl.resourceName.slice(0, 1), resourcePatternType: prefixed },
   ];
-  return { ...acl, ...(name && choose.pick(patterns)), permissionType: choose.mostly(allowed, denied) };
+  const chosen = { ...acl, ...(name && choose.pick(patterns)), permissionType: choose.mostly(allowed, denied) };
+  // Naru refuses an operation that no request needs on the type.
+  return operationsOn[type].includes(operation) ? chosen : { ...chosen, operation: aclOperations.describe };
 }
 
 function aclFilter(choose: Choices): RequestOf<typeof apis.describeAcls> {

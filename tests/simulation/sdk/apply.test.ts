@@ -272,14 +272,18 @@ const spellings: readonly (readonly [object, object | undefined])[] = [
   ),
 ];
 
-test('a name that looks like a pattern has a warning in every run, and the suggested spelling has none', () =>
+test('a name that looks like a pattern is refused or has a warning in every run, and the suggested spelling has none', () =>
   withCluster(async ({ apply }) => {
     const warningOf = async (entry: object): Promise<string | undefined> => {
       const isQuota = 'user' in entry || 'clientId' in entry;
       const file = isQuota ? { quotas: { ...limit, ...entry } } : { acls: { ...denial, ...entry } };
       const result = await apply(JSON.stringify(file), { user: 'ANONYMOUS' });
-      expect(result).toMatchObject(applied);
-      return /\(warning: (.*)\)/.exec(textsOf(result).join())?.[1] ?? result.warnings[0]?.value;
+      const texts = [...textsOf(result), ...result.mistakes.map(({ message }) => message)].join();
+      const isRefused = /"(topic":"(?!\*?")[^"]*[* ]|user":"(User:|\*|<)|principal":"User:( |User:))/.test(
+        JSON.stringify(entry),
+      );
+      expect(result.outcome, texts).toBe(isRefused ? 'refused' : 'applied');
+      return /\(warning: (.*)\)/.exec(texts)?.[1] ?? result.warnings[0]?.value;
     };
     for (const [entry, expected] of spellings) {
       const warning = await warningOf(entry);

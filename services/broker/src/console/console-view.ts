@@ -5,12 +5,14 @@ import { activityOf, ageOf, overdueText } from '../backup/status.ts';
 import type { Broker } from '../broker.ts';
 import { type BrokerConfig, brokerConfigDefinition } from '../config/broker-config.ts';
 import { consoleModeOf } from '../config/console-mode.ts';
+import { userNameProblem } from '../controller/core/user-name.ts';
 import { logConfigDefinition } from '../log/log-config.ts';
 import { addressOf, type Endpoint } from '../metadata/endpoint.ts';
 import { defaultBrokerConfig, type MetadataImage, settledFactorOf } from '../metadata/metadata-image.ts';
 import { minIsrFor } from '../metadata/partition-state.ts';
 import { decodeInternalRecord } from '../observability/internal-records.ts';
 import type { Timeline } from '../observability/timeline/timeline.ts';
+import { parseNewAcl } from '../requests/admin/acl-values.ts';
 import type { ConsolePeers } from './console-peers.ts';
 
 /** No setting name has different meanings for brokers and topics, so one map holds both. */
@@ -39,6 +41,11 @@ export function viewOf(config: BrokerConfig, broker: Broker, timeline: Timeline,
     bootstrapServers: formatAddress(address),
     isWritable: config['console.write.enable'] ?? consoleModeOf(config).kind === 'authenticated',
     hasAuthorizer: config.access !== undefined,
+    aclProblem: (acl) => {
+      const parsed = parseNewAcl(acl, broker.publisher.image.users);
+      return parsed.ok ? undefined : parsed.message;
+    },
+    userNameProblem: (name) => userNameProblem(name, broker.publisher.image.users),
     settings: Object.fromEntries(Object.entries(config).filter(([name]) => name.startsWith('console.'))),
     history: broker.consoleParts.history,
     scramMechanisms: [...config.logins.values()].flatMap(({ mechanisms }) => mechanisms.filter(isScramMechanism)),

@@ -29,6 +29,12 @@ const included: Readonly<Record<string, readonly Operation[]>> = {
   'alter-configs': ['alter-configs', 'describe-configs'],
 };
 
+/** Whether the entry allows or denies one of these operations. */
+export function affectsAny(entry: AclEntry, some: readonly Operation[]): boolean {
+  const permissions = permissionsOf(entry);
+  return some.some((operation) => isDenied(permissions, operation) || (permissions & bitOf[operation]) !== 0);
+}
+
 export function isDenied(permissions: Permissions, operation: Operation): boolean {
   return (permissions & (bitOf[operation] << deniedShift)) !== 0;
 }

@@ -10,6 +10,7 @@ import {
 import { silentLogger } from '@naru/observability';
 import type { Runtime } from '@naru/runtime';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { userNameProblem } from '../controller/core/user-name.ts';
 import { isCoordinatorError } from '../metadata/coordinator-errors.ts';
 import { createIfMissing, ensureTree } from '../metadata/registration.ts';
 import { encodeUserSecret, formatCredential } from '../metadata/user-image.ts';
@@ -93,6 +94,8 @@ async function setUser(
   const path = paths.user(name);
   for (;;) {
     const existing = await session.getData(path);
+    const problem = ifExists === 'replace' && userNameProblem(name, { has: () => existing !== undefined });
+    if (problem) throw new RangeError(problem);
     const config = new Map(existing === undefined ? [] : decodeConfig(path, existing.data));
     if (ifExists === 'keep' && config.has(mechanism)) return;
     const data = encodeConfig(config.set(mechanism, value));

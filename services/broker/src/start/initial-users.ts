@@ -4,6 +4,7 @@ import { ConfigError } from '@naru/config';
 import { isScramMechanism } from '@naru/kafka-protocol';
 import type { Runtime } from '@naru/runtime';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { userNameProblem } from '../controller/core/user-name.ts';
 import { decodeCheckedJson, encodeCheckedJson } from '../log/files/checked-json.ts';
 import { type Credential, credentialOf, type NewUser, writeCredentials } from './add-user.ts';
 
@@ -20,6 +21,8 @@ export async function storeInitialUsers(
   config: BrokerConfig,
   users: readonly NewUser[],
 ): Promise<void> {
+  const problem = users.map(({ name }) => userNameProblem(name, new Set())).find(Boolean);
+  if (problem !== undefined) throw new RangeError(problem);
   const credentials = [...users.map((user) => credentialOf(runtime, user)), ...(await storedUsers(runtime, config))];
   await runtime.disk.replaceFile(fileOf(config), encodeCheckedJson({ version: 1, credentials }));
 }

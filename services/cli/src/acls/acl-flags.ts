@@ -11,7 +11,7 @@ import { type FlagValues, keyValues, UsageError } from '../flags.ts';
 export const flags = {
   ...bootstrapFlags,
   add: { kind: 'switch', doc: 'Create ACLs' },
-  remove: { kind: 'switch', doc: 'Delete the given ACLs, or all ACLs of the resources if no principal is given' },
+  remove: { kind: 'switch', doc: 'Delete the given ACLs, or those of all principals if none is given' },
   list: { kind: 'switch', doc: 'Show the ACLs of the given resources, or all' },
   topic: { kind: 'list', value: 'name', doc: "Topic to which the ACLs apply; '*': all" },
   group: { kind: 'list', value: 'id', doc: "Consumer group to which the ACLs apply; '*': all" },
@@ -53,10 +53,12 @@ export type Values = FlagValues<typeof flags>;
 
 export type PatternFilter = NonNullable<AclBindingFilter['pattern']>;
 
-/** Resources, and the entries that the flags specify for them. No entries means all entries. */
+/** Resources, and the entries that the flags specify for them. No entries means all principals. */
 export interface Selected {
   readonly pattern: PatternFilter;
   readonly entries: readonly AccessControlEntry[];
+  /** Undefined if the flags name no operation. */
+  readonly operations: readonly AclOperation[] | undefined;
 }
 
 const operationsOf: { readonly [Type in AclResourceType]: readonly AclOperation[] } = {
@@ -106,18 +108,17 @@ export function coordinatorsOf(values: Values): string | undefined {
 /** Returns a line for each name that looks like a wildcard pattern, because only a lone `*` is a wildcard. */
 export function remarksOnNames(values: Values): string[] {
   const isLiteral = values['resource-pattern-type'].toLowerCase() === 'literal';
-  const resources = (['topic', 'group', 'transactional-id'] as const).flatMap((flag) =>
+  const resources = (['group', 'transactional-id'] as const).flatMap((flag) =>
     values[flag].flatMap((name) => {
-      if (flag === 'topic' && name.includes(','))
-        return [`--topic '${name}' matches no topic; repeat --topic before each name`];
       if (!name.includes('*') || (name.trim() === '*' && isLiteral)) return [];
       const prefix = name.replace(/\.?\*.*/s, '');
       const fix =
         prefix === ''
           ? `--${flag} '*' with the pattern type literal`
           : `--${flag} '${prefix}' --resource-pattern-type prefixed`;
-      const effect = flag === 'topic' ? 'matches no topic' : 'matches only a name that contains the *';
-      return [`--${flag} '${name}' ${effect}, because this * is not a wildcard; use ${fix}`];
+      return [
+        `--${flag} '${name}' matches only a name that contains the *, because this * is not a wildcard; use ${fix}`,
+      ];
     }),
   );
   const others = (['allow-principal', 'deny-principal', 'allow-host', 'deny-host'] as const).flatMap((flag) =>
@@ -132,9 +133,14 @@ export function remarksOnNames(values: Values): string[] {
 export function patternsOf(values: Values): readonly PatternFilter[] {
   const patternType = patternTypeOf(values['resource-pattern-type']);
   const named = (['topic', 'group', 'transactional-id'] as const).flatMap((type) =>
-    values[type].map((name) => ({ type, name: name.trim(), patternType })),
+    values[type].map((name) => ({ type, name: nameOf(values, name), patternType })),
   );
   return values.cluster === undefined ? named : [...named, theCluster];
+}
+
+/** A removal takes names exactly, because a stored ACL can differ from another one only in white space. */
+function nameOf({ remove }: Values, text: string): string {
+  return remove ? text : text.trim();
 }
 
 const theCluster: PatternFilter = { type: 'cluster', name: 'kafka-cluster', patternType: 'literal' };
@@ -153,7 +159,7 @@ export function selectedOf(values: Values): readonly Selected[] {
     throw new UsageError('specify a resource: --topic, --group, --transactional-id or --cluster');
   const { producer, consumer, idempotent } = values;
   if (!producer && !consumer) {
-    const operations = values.operation.length === 0 ? (['all'] as const) : values.operation.map(operationOf);
+    const operations = values.operation.length === 0 ? undefined : values.operation.map(operationOf);
     return patterns.map((pattern) => selection(values, pattern, operations));
   }
   const selected = patterns.flatMap((pattern) => {
@@ -173,15 +179,15 @@ function roleOperations(type: PatternFilter['type'], { producer, consumer }: Val
   return [...new Set(needed)];
 }
 
-function selection(values: Values, pattern: PatternFilter, operations: readonly AclOperation[]): Selected {
+function selection(values: Values, pattern: PatternFilter, operations: Selected['operations']): Selected {
   const supported = operationsOf[pattern.type as AclResourceType];
-  const wrong = operations.find((operation) => operation !== 'all' && !supported.includes(operation));
-  if (wrong !== undefined) {
+  const wrong = operations?.find((operation) => operation !== 'all' && !supported.includes(operation));
+  if (wrong !== undefined && !values.remove) {
     const names = ['all' as const, ...supported].map(operationName).join(', ');
     throw new UsageError(`--operation ${operationName(wrong)}: the resource type ${pattern.type} has only ${names}`);
   }
-  const entries = (['allow', 'deny'] as const).flatMap((kind) => entriesOf(values, kind, operations));
-  return { pattern, entries };
+  const entries = (['allow', 'deny'] as const).flatMap((kind) => entriesOf(values, kind, operations ?? ['all']));
+  return { pattern, entries, operations };
 }
 
 function entriesOf(
@@ -193,7 +199,7 @@ function entriesOf(
   return principals.flatMap((principal) =>
     operations.flatMap((operation) =>
       (hosts.length === 0 ? ['*'] : hosts).map((host) => {
-        return { principal: principal.trim(), host: host.trim(), operation, permissionType };
+        return { principal: nameOf(values, principal), host: host.trim(), operation, permissionType };
       }),
     ),
   );

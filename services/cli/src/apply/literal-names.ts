@@ -1,8 +1,7 @@
 /**
- * Recognizes names that are probably meant as patterns. Brokers accept them as literal names, so an export can contain
- * them, and they cannot be mistakes.
+ * Recognizes names that are probably meant as patterns, and suggests the spelling of the file. Most of them can match
+ * as literal names, so they cannot be mistakes.
  */
-import { topicNameProblem } from '@naru/broker/validation';
 import type { AclBinding, QuotaEntity } from '@naru/client';
 import { quoted, resourceKeys } from './cluster-file.ts';
 
@@ -23,15 +22,14 @@ function resourceWarnings({ type, name, patternType }: AclBinding['pattern']): s
   if (name === '*' && patternType === 'literal') return [];
   const [key, bare] = [resourceKeys[type], name.trim()];
   const prefix = /^\^?([^*?|[(\\]+)\*+\$?$/.exec(bare.replaceAll('\\..*', '.*').replaceAll('\\.', '.'))?.[1];
-  const isImpossible = type === 'topic' && topicNameProblem(name) !== undefined;
   let remedy: string;
   if (everyName.test(bare)) remedy = `write ${key}: '*' and patternType: literal`;
   // `shop-.*` is a regular expression, whereas the dot in `shop.*` is probably a separator.
   else if (prefix) remedy = `write ${key}: ${yamlText(prefix.replace(/(?<=[-_.])\.$/, ''))} and patternType: prefixed`;
   else if (bare !== name && bare !== '' && !bare.includes('*')) remedy = `write ${key}: ${yamlText(bare)}`;
-  else if (isImpossible || bare.includes('*')) remedy = 'list each name, or use a prefix with patternType: prefixed';
+  else if (bare.includes('*')) remedy = 'list each name, or use a prefix with patternType: prefixed';
   else return [];
-  return isImpossible ? [`no topic can have this name; ${remedy}`] : warning(name, remedy);
+  return warning(name, remedy);
 }
 
 export function quotaWarnings(entity: QuotaEntity): string[] {

@@ -1,3 +1,4 @@
+import { type KnownUsers, userNameProblem } from '@naru/broker/validation';
 import {
   type AclBinding,
   type Admin,
@@ -10,6 +11,7 @@ import {
   type NewTopic,
   type ScramCredentialAlteration,
 } from '@naru/client';
+import { aclProblem } from '../acls/unmatchable.ts';
 import type { Bootstrap } from '../bootstrap.ts';
 import {
   aclText,
@@ -88,11 +90,12 @@ export async function planChanges(admin: Admin, logins: Logins, file: ClusterFil
       return undefined;
     });
   const users = await read('users', readUsers(admin));
+  const known = new Set(users?.map(({ name }) => name));
   if (users !== undefined) await planUsers(plan, file, users, logins);
   const quotas = await read('quotas', admin.describeClientQuotas());
   if (quotas !== undefined) planQuotas(plan, file, quotas);
   const acls = await read('acls', admin.describeAcls());
-  if (acls !== undefined) planAcls(plan, file, acls);
+  if (acls !== undefined) planAcls(plan, file, acls, known);
   return plan;
 }
 
@@ -171,6 +174,7 @@ function planSettings(plan: Plan, topic: TopicEntry, entries: readonly ConfigEnt
 
 async function planUsers(plan: Plan, file: ClusterFile, users: readonly UserState[], logins: Logins): Promise<void> {
   const existing = new Map(users.map((user) => [userText(user), user.iterations]));
+  const known = new Set(users.map(({ name }) => name));
   for (const user of file.users) {
     const subject = userText(user);
     const before = existing.get(subject);
@@ -185,8 +189,10 @@ async function planUsers(plan: Plan, file: ClusterFile, users: readonly UserStat
         request: { user: name, mechanism, password, iterations },
       });
     };
+    const problem = userNameProblem(name, known);
+    if (problem !== undefined) plan.refuse(user, problem);
     // A request without a password would delete the credential.
-    if (password === undefined) {
+    else if (password === undefined) {
       if (before !== undefined && iterations === before) plan.extras.push(`${subject}: password`);
       else
         plan.refuse(user, `${subject} needs a password: add passwordFile or passwordEnv, or a file in --password-dir`);
@@ -219,11 +225,14 @@ function planQuotas(plan: Plan, file: ClusterFile, quotas: readonly ClientQuota[
   }
 }
 
-function planAcls(plan: Plan, file: ClusterFile, acls: readonly AclBinding[]): void {
+function planAcls(plan: Plan, file: ClusterFile, acls: readonly AclBinding[], users: KnownUsers): void {
   const existing = new Set(acls.map(aclText));
   for (const [text, { line, value }] of new Map(file.acls.map((acl) => [aclText(acl.value), acl]))) {
     const warnings = aclWarnings(value);
-    if (existing.delete(text)) plan.warn({ line }, warnings);
+    const problem = aclProblem(value, users);
+    // A stored ACL must not stop the deployments of an unchanged file.
+    if (existing.delete(text)) plan.warn({ line }, [...(problem === undefined ? [] : [problem]), ...warnings]);
+    else if (problem !== undefined) plan.refuse({ line }, withWarnings(`${text}: ${problem}`, warnings));
     else plan.acls.push({ line, sign: '+', text: withWarnings(text, warnings), request: value });
   }
   for (const text of existing) plan.extras.push(text);

@@ -26,10 +26,8 @@ test.each([
 const valuesOf = (line: string) => parseFlags(flags, line.split(' ')).values;
 
 test.each([
-  ['--topic logs-*', /matches no topic.*--topic 'logs-' --resource-pattern-type prefixed$/],
   ['--group app.* --resource-pattern-type prefixed', /--group 'app' --resource-pattern-type prefixed$/],
-  ['--topic * --resource-pattern-type prefixed', /with the pattern type literal$/],
-  ['--topic a,b', /repeat --topic/],
+  ['--group * --resource-pattern-type prefixed', /with the pattern type literal$/],
   ['--deny-principal User:app-*', /compared literally/],
   ['--topic * --group g --allow-principal User:* --allow-host *', /^$/],
 ])('warns about a name that is no wildcard: %s', (line, warning) => {

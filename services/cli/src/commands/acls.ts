@@ -1,5 +1,4 @@
-import { createInterface } from 'node:readline';
-import type { AccessControlEntry, AclBinding, Admin, ResourcePattern } from '@naru/client';
+import type { AclBinding, Admin, ResourcePattern } from '@naru/client';
 import { groupBy } from '@naru/runtime';
 import {
   checkFlags,
@@ -13,6 +12,7 @@ import {
   type Values,
 } from '../acls/acl-flags.ts';
 import { bindingText, entryLines, patternText } from '../acls/acl-text.ts';
+import { removeAcls } from '../acls/removal.ts';
 import { type Command, CommandError } from '../command.ts';
 import { withClient } from '../connection.ts';
 import { parseFlags, remark, UsageError } from '../flags.ts';
@@ -43,7 +43,7 @@ function workOf(values: Values): (admin: Admin) => Promise<number> {
     return (admin) => list(admin, patterns, values.principal);
   }
   const selected = selectedOf(values);
-  if (values.remove) return (admin) => remove(admin, selected, values.force);
+  if (values.remove) return (admin) => removeAcls(admin, selected, values.force);
   const { patternType } = selected[0]?.pattern ?? {};
   if (patternType !== 'literal' && patternType !== 'prefixed') {
     throw new UsageError('--add needs --resource-pattern-type literal or prefixed');
@@ -56,6 +56,14 @@ function workOf(values: Values): (admin: Admin) => Promise<number> {
 }
 
 async function add(admin: Admin, selected: readonly Selected[]): Promise<number> {
+  // Each resource has its own request, so all are checked first. Only the brokers know the users.
+  const { aclProblem } = await import('../acls/unmatchable.ts');
+  for (const { pattern, entries } of selected) {
+    const problems = entries.map((entry) =>
+      aclProblem({ pattern: pattern as ResourcePattern, entry }, { has: () => true }),
+    );
+    if (problems.some(Boolean)) throw new CommandError(`Nothing was added. ${problems.find(Boolean)}`);
+  }
   for (const { pattern, entries } of selected) {
     const existing = new Set((await admin.describeAcls({ pattern })).map(bindingText));
     const bindings = entries.map((entry) => ({ pattern: pattern as ResourcePattern, entry }));
@@ -69,35 +77,6 @@ async function add(admin: Admin, selected: readonly Selected[]): Promise<number>
     await admin.createAcls(added).orThrow();
   }
   return 0;
-}
-
-async function remove(admin: Admin, selected: readonly Selected[], isForced: boolean): Promise<number> {
-  const input = isForced ? undefined : createInterface({ input: process.stdin });
-  const answers = input?.[Symbol.asyncIterator]();
-  try {
-    for (const { pattern, entries } of selected) {
-      if (answers !== undefined && !(await confirms(questionFor(pattern, entries), answers))) continue;
-      const filters = entries.length === 0 ? [{ pattern }] : entries.map((entry) => ({ pattern, entry }));
-      await admin.deleteAcls(filters).orThrow();
-    }
-  } finally {
-    input?.close();
-  }
-  return 0;
-}
-
-function questionFor(pattern: PatternFilter, entries: readonly AccessControlEntry[]): string {
-  const resource = `resource filter \`${patternText(pattern)}\``;
-  if (entries.length === 0) return `Are you sure you want to delete all ACLs for ${resource}? (y/n)`;
-  return `Are you sure you want to remove ACLs: \n ${entryLines(entries)}\n from ${resource}? (y/n)`;
-}
-
-/** Each prompt reads one line of standard input. */
-async function confirms(question: string, answers: AsyncIterator<string>): Promise<boolean> {
-  process.stdout.write(`${question}\n`);
-  const { value, done } = await answers.next();
-  if (done) throw new CommandError('no confirmation was received; use --force to remove ACLs without a prompt');
-  return value.trim().toLowerCase() === 'y';
 }
 
 async function list(admin: Admin, patterns: readonly PatternFilter[], principals: readonly string[]): Promise<number> {

@@ -10,6 +10,7 @@ import { type ClientTls, clientTlsOf } from './encrypted-connection.ts';
 import type { Examination, Finding } from './finding.ts';
 import { counted } from './finding.ts';
 import type { NodeReport } from './node-report.ts';
+import { examineRules } from './unmatchable-rules.ts';
 
 export interface Connection {
   readonly 'bootstrap-server': string;
@@ -42,7 +43,7 @@ export async function examineCluster(connection: Connection): Promise<ClusterExa
   );
   const reports: NodeReport[] = [];
   try {
-    const [view, backup] = await withClient(
+    const [view, backup, rules] = await withClient(
       connection,
       { 'default.api.timeout.ms': timeoutMs, inspects: true },
       async (client) => {
@@ -54,7 +55,7 @@ export async function examineCluster(connection: Connection): Promise<ClusterExa
           if (typeof response === 'string') findings.push(unreachableServer(server, response));
           else if (!(response instanceof Error)) reports.push(...response);
         });
-        const viewed = Promise.all([viewCluster(admin, ask), examineBackup(admin)]);
+        const viewed = Promise.all([viewCluster(admin, ask), examineBackup(admin), examineRules(admin)]);
         await Promise.allSettled([viewed, ...asked]);
         await Promise.all(asked);
         return viewed;
@@ -71,8 +72,14 @@ export async function examineCluster(connection: Connection): Promise<ClusterExa
       .some(({ name }) => name === 'backup-damaged' || name === 'backup-overdue');
     return {
       seen: [summaryOf(view), ...backup.seen, ...timeZoneData(view)],
-      findings: [...findings, ...presented, ...findingsOf(view), ...(hasBackupCondition ? [] : backup.findings)],
-      notChecked: [...missingIn(view), ...backup.notChecked],
+      findings: [
+        ...findings,
+        ...presented,
+        ...findingsOf(view),
+        ...rules.findings,
+        ...(hasBackupCondition ? [] : backup.findings),
+      ],
+      notChecked: [...missingIn(view), ...backup.notChecked, ...rules.notChecked],
       reports: [...reports, ...brokers.flatMap((broker) => broker.reports)],
       hostIds: brokers.flatMap(({ hostId }) => hostId ?? []),
       coordinators: brokers.find(({ coordinators }) => coordinators?.length)?.coordinators ?? [],

@@ -9,6 +9,12 @@ const columns = ['Principal', 'Host', 'Permission', 'Operation', 'Resource', 'Na
 
 export const createAcls: Planner = async (input, request) => {
   const { missing: acls } = await aclsIn(input, request);
+  for (const { pattern, entry } of acls) {
+    const { type: resourceType, name: resourceName, patternType } = pattern;
+    const { permissionType: permission, ...rest } = entry;
+    const problem = request.view.aclProblem({ resourceType, resourceName, patternType, permission, ...rest });
+    if (problem !== undefined) throw new HttpError(400, problem);
+  }
   return {
     summary: acls.length === 0 ? 'These ACLs already exist.' : `Create ${counted(acls.length, 'ACL')}.`,
     columns,

@@ -7,6 +7,8 @@ import type { Planner } from './plan.ts';
 export const setUser: Planner = async (input, request) => {
   const user = input.only('user', 'password', 'mechanism').text('user');
   const existing = await mechanismsOf(user, request);
+  const problem = request.view.userNameProblem(user);
+  if (problem !== undefined) throw new HttpError(400, problem);
   const password = input.text('password');
   const accepted = request.view.scramMechanisms;
   // An existing credential is replaced too, because its old password would otherwise remain.

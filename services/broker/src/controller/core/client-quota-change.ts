@@ -12,6 +12,7 @@ import { paths } from '../../metadata/znode-paths.ts';
 import { addressText } from './address-text.ts';
 import { type ControllerGuard, controllerCheck } from './planner.ts';
 import { type Refusal, refuse } from './refusal.ts';
+import { userNameProblem } from './user-name.ts';
 
 /** The maximum number of entities with quotas. Every broker holds them in memory. */
 export const clientQuotasMax = 10_000;
@@ -64,6 +65,8 @@ export function planAlterClientQuota(
   const limits = changedLimits(current, ops);
   if (isSame(limits, current?.limits)) return { ok: true, multis: [] };
   if (limits.size === 0) return { ok: true, multis: [[controllerCheck(guard), { kind: 'delete', path }]] };
+  const unmatchable = entity.user && ops.some(({ remove }) => !remove) && userNameProblem(entity.user, image.users);
+  if (unmatchable) return refuse('INVALID_REQUEST', unmatchable);
   if (current === undefined && image.clientQuotas.size >= clientQuotasMax) {
     return refuse('POLICY_VIOLATION', `${clientQuotasMax} users, client ids and addresses already have quotas.`);
   }

@@ -6,6 +6,7 @@ import { paths } from '../../metadata/znode-paths.ts';
 import { type ControllerGuard, controllerCheck } from './planner.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import { type ConfigChange, changedConfig } from './topic-config-change.ts';
+import { userNameProblem } from './user-name.ts';
 
 /** Every broker keeps all users in memory. */
 export const usersMax = 100_000;
@@ -28,6 +29,8 @@ export function planAlterUser(
     const multis = current === undefined ? [] : [[controllerCheck(guard), { kind: 'delete', path } as const]];
     return { ok: true, multis };
   }
+  const problem = userNameProblem(name, image.users);
+  if (problem !== undefined) return refuse('UNACCEPTABLE_CREDENTIAL', problem);
   if (current === undefined && image.users.size >= usersMax) {
     return refuse('POLICY_VIOLATION', `The limit of ${usersMax} users has been reached.`);
   }

@@ -1,5 +1,6 @@
 import type { broker } from '@naru/rpc';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
+import type { KnownUsers } from '../../controller/core/user-name.ts';
 import {
   type AclEntry,
   clusterName,
@@ -10,6 +11,7 @@ import {
   resourceTypes,
 } from '../../metadata/acl.ts';
 import { canonicalHost, parseRange } from '../../security/acl-host.ts';
+import { whyUnmatchable } from './unmatchable-acls.ts';
 
 /** An ACL entry with the resource pattern to which it applies. */
 export interface AclBinding {
@@ -31,6 +33,13 @@ const unusedOperations = ['create-tokens', 'describe-tokens', 'two-phase-commit'
 const operationNames: readonly string[] = ['all', ...operations];
 
 /** Validates a new ACL. An ACL that could never match is rejected, because its author would rely on it. */
+export function parseNewAcl(acl: broker.Acl, users: KnownUsers): ParsedAcl {
+  const parsed = parseAcl(acl);
+  const problem = parsed.ok && whyUnmatchable(acl, users);
+  return problem ? refuse('INVALID_REQUEST', problem) : parsed;
+}
+
+/** Checks only the form of an ACL, which every stored ACL has. */
 export function parseAcl(acl: broker.Acl): ParsedAcl {
   const problem = patternProblem(acl) ?? entryProblem(acl);
   if (problem !== undefined) return refuse('INVALID_REQUEST', problem);

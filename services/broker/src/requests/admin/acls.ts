@@ -16,7 +16,7 @@ import { defaultTimeout, orNull, outcomeOf } from '../kafka/wire-values.ts';
 import { admitSettings } from '../limits/growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import { AclFilters, type FilterNode } from './acl-filters.ts';
-import { type AclBinding, filterRefusal, parseAcl, toWire } from './acl-values.ts';
+import { type AclBinding, filterRefusal, parseNewAcl, toWire } from './acl-values.ts';
 import { type AclDependencies, deadlineOf } from './admin-dependencies.ts';
 
 /** Shorter than the request timeout of clients, so that the response can name the brokers that are lagging. */
@@ -115,7 +115,7 @@ export async function createAcls(
 ): Promise<broker.CreateAclsResponse> {
   if (deps === undefined) return { results: request.acls.map(() => securityDisabled) };
   const parsed = await scheduler.collect(request.acls, (acl) => {
-    const one = parseAcl(acl);
+    const one = parseNewAcl(acl, deps.publisher.image.users);
     // An older broker would ignore the ACL, even if it is a Deny.
     const upgrade = one.ok && acl.host.includes('/') && upgradeFor(deps.publisher.image.brokers, 'acl_ranges');
     return upgrade ? refuse('UNSUPPORTED_VERSION', `An ACL for a range of addresses needs ${upgrade}.`) : one;

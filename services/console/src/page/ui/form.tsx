@@ -82,6 +82,12 @@ export function useSubmit(action: (form: FormData) => Promise<void>): Submission
 
 export const textIn = (form: FormData, name: string): string => String(form.get(name) ?? '');
 
+/** Every form accepts a user as `alice` or as `User:alice`. */
+export const userIn = (form: FormData, name: string): string =>
+  textIn(form, name)
+    .replace(/^\s*User:/i, '')
+    .trim();
+
 /** Returns the named fields that are not empty, as numbers. */
 export function numbersIn<Name extends string>(form: FormData, ...names: Name[]): Partial<Record<Name, number>> {
   const given = names.filter((name) => textIn(form, name) !== '');

@@ -16,6 +16,7 @@ import {
   Table,
   textIn,
   useMatch,
+  userIn,
 } from '../ui/index.ts';
 import { useApi, useMay } from '../use-api.ts';
 import { Change } from './change.tsx';
@@ -165,11 +166,12 @@ function aclsIn(form: FormData): { acls: Acl[] } {
   if (operations.length === 0) throw new Error('Select at least one operation.');
   const principal = textIn(form, 'principal').trim();
   const common = {
-    principal: principal.includes(':') ? principal : `User:${principal}`,
+    // Another type of principal is refused, instead of becoming a part of the name.
+    principal: /^(?!User:)\w+:/i.test(principal) ? principal : `User:${userIn(form, 'principal')}`,
     host: textIn(form, 'host').trim() || '*',
     permission: form.get('permission'),
     resourceType: form.get('type'),
-    resourceName: form.get('resource') ?? 'kafka-cluster',
+    resourceName: form.has('resource') ? textIn(form, 'resource').trim() : 'kafka-cluster',
     patternType: form.get('pattern') ?? 'literal',
   };
   return { acls: operations.map((operation) => ({ ...common, operation }) as Acl) };

@@ -14,6 +14,7 @@ import {
   Table,
   textIn,
   useMatch,
+  userIn,
 } from '../ui/index.ts';
 import { useApi, useMay } from '../use-api.ts';
 import { Change } from './change.tsx';
@@ -29,10 +30,15 @@ const kinds: Readonly<Record<QuotaName, readonly [title: string, unit: string, f
 const partTitles = { user: 'User', clientId: 'Client id', ip: 'Address' } as const;
 const parts = Object.keys(partTitles) as (keyof QuotaEntity)[];
 
+/** A page hides the white space around a name. */
+function shown(name: string | null | undefined): string {
+  return name && name !== name.trim() ? JSON.stringify(name) : (name ?? '(default)');
+}
+
 function nameOf({ entity }: Quota): string {
   return parts
     .filter((part) => entity[part] !== undefined)
-    .map((part) => `${partTitles[part]} ${entity[part] ?? '(default)'}`)
+    .map((part) => `${partTitles[part]} ${shown(entity[part])}`)
     .join(', ');
 }
 
@@ -149,6 +155,12 @@ function LimitFields({ isAddress, limits }: Pick<Quota, 'limits'> & { readonly i
 }
 
 function quotaIn(form: FormData): ChangeInputs['set-quota'] {
-  const entity = parts.filter((part) => form.has(part)).map((part) => [part, textIn(form, part) || null]);
+  const entity = parts
+    .filter((part) => form.has(part))
+    .map((part) => {
+      // Only an empty field selects the default, which applies to everyone.
+      const name = part === 'user' ? userIn(form, part) : textIn(form, part).trim();
+      return [part, textIn(form, part) === '' ? null : name];
+    });
   return { entity: Object.fromEntries(entity), limits: numbersIn(form, ...quotaNames) };
 }

@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import type { ScramUser } from '../../api-types.ts';
 import { queryOf } from '../api.ts';
 import { plural } from '../format.ts';
-import { Card, type Column, Field, Loaded, Page, Search, Table, textIn, useMatch } from '../ui/index.ts';
+import { Card, type Column, Field, Loaded, Page, Search, Table, textIn, useMatch, userIn } from '../ui/index.ts';
 import { useApi, useMay } from '../use-api.ts';
 import { Change } from './change.tsx';
 
@@ -44,7 +44,7 @@ export function Users(): VNode {
       kind="set-user"
       title="Create user"
       look="primary"
-      input={(form) => ({ user: textIn(form, 'user').trim(), password: passwordIn(form) })}
+      input={(form) => ({ user: userIn(form, 'user'), password: passwordIn(form) })}
     >
       <Field label="Name">
         <input name="user" autocomplete="username" required autocapitalize="off" />
