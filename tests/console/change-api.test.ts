@@ -86,7 +86,7 @@ test('offsets are reset, and groups are deleted', async () => {
   await api.change('reset-offsets', { ...at, to: { timeMs: 0 } });
   const stale = await api.preview('reset-offsets', { ...at, to: 'latest' });
   const { warnings } = await api.change('reset-offsets', { ...at, partition: 0, to: { offset: 2 } });
-  expect(warnings).toEqual(['The group will skip 2 records.']);
+  expect(warnings).toEqual([expect.stringMatching(/^The group \S+ will skip up to 2 unread records of /)]);
   await expect(api.apply(stale)).rejects.toThrow('409');
   expect(await api.get('group?id=g')).toMatchObject({ lag: 1 });
   await api.change('delete-group', { group: 'g' });

@@ -1,6 +1,9 @@
-// The entry for Streams and Connect of the same version. It is not a public interface. The SDK recognizes the errors of
-// a runtime by their classes, so Streams must not bundle a runtime of its own.
+// The entry for Streams, Connect and the tools of the same version. It is not a public interface. The SDK recognizes
+// the errors of a runtime by their classes, so Streams must not bundle a runtime of its own.
 export { createClientRuntime } from '@naru/runtime/node';
+export { deletionImpact, removalImpact, resetImpact } from './admin/impact/group-impact.ts';
+export { retentionImpact, type SettingsChange } from './admin/impact/retention-impact.ts';
+export { cutAt, extentsOf, lengthOf, type Span, upTo } from './admin/impact/spans.ts';
 export type { Mark, PartitionProgress } from './consumer/partition-progress.ts';
 export { EventLoopShare } from './rules/event-loop-share.ts';
 export { Lifetime } from './rules/lifetime.ts';

@@ -11,6 +11,8 @@ import {
   type NewTopic,
   type ScramCredentialAlteration,
 } from '@naru/client';
+import { retentionImpact } from '@naru/client/internal';
+import type { Runtime } from '@naru/runtime';
 import { aclProblem } from '../acls/unmatchable.ts';
 import type { Bootstrap } from '../bootstrap.ts';
 import {
@@ -39,6 +41,7 @@ import { Mistake } from './yaml-values.ts';
 
 /** Suggested commands repeat the connection flags. */
 export interface PlanFlags extends Bootstrap {
+  readonly runtime: Pick<Runtime, 'clock'>;
   readonly 'allow-data-loss'?: boolean;
   readonly 'allow-more-partitions'?: boolean;
 }
@@ -119,7 +122,7 @@ async function planTopics(plan: Plan, admin: Admin, { topics }: ClusterFile, fla
     const state = existing.get(topic.name) as TopicState;
     checkReplication(plan, topic, state, flags);
     planPartitions(plan, topic, state, flags);
-    if (error === undefined) planSettings(plan, topic, entries, flags);
+    if (error === undefined) await planSettings(plan, admin, topic, entries, flags);
     else plan.refuse(topic, `cannot read the settings of the topic ${topic.name}: ${error.message}`);
     existing.delete(topic.name);
   }
@@ -150,9 +153,16 @@ function planPartitions(plan: Plan, topic: TopicEntry, { replicaCounts }: TopicS
   plan.partitions.push({ line: partitions.line, sign: '~', text, request: { topic: name, count: partitions.value } });
 }
 
-function planSettings(plan: Plan, topic: TopicEntry, entries: readonly ConfigEntry[], flags: PlanFlags): void {
+async function planSettings(
+  plan: Plan,
+  admin: Admin,
+  topic: TopicEntry,
+  entries: readonly ConfigEntry[],
+  flags: PlanFlags,
+): Promise<void> {
   const { line, name, configs } = topic;
   const set: Record<string, string> = {};
+  const losses: Located<string>[] = [];
   const details: string[] = [];
   for (const [key, wanted] of configs) {
     const { value, source } = entries.find((entry) => entry.name === key) ?? {};
@@ -160,11 +170,16 @@ function planSettings(plan: Plan, topic: TopicEntry, entries: readonly ConfigEnt
     // An equal default is overridden too, so that the topic keeps the value when the default changes.
     if (isSame && source === 'dynamic-topic') continue;
     const text = changeText(key, isSame ? undefined : value, wanted.value);
-    if (!flags['allow-data-loss'] && canLoseRecords(key, value, wanted.value))
-      plan.refuse(wanted, `topic ${name}: ${text} can lose records; confirm it with --allow-data-loss`);
+    if (canLoseRecords(key, value, wanted.value)) losses.push({ line: wanted.line, value: text });
     set[key] = wanted.value;
     details.push(text);
   }
+  const impact = await retentionImpact(admin, [name], { of: 'topic', set, remove: [] }, flags.runtime.clock.wallMs());
+  plan.warn(topic, [...impact.topics, ...impact.groups]);
+  // A retention that is as long as the default still deletes the jobs that the default keeps.
+  if (losses.length === 0 && impact.groups.length > 0) losses.push({ line, value: details.join(', ') });
+  for (const loss of flags['allow-data-loss'] ? [] : losses)
+    plan.refuse(loss, `topic ${name}: ${loss.value} can lose records; confirm it with --allow-data-loss`);
   const request: ConfigAlteration = { resource: { type: 'topic', name }, set };
   if (details.length > 0) plan.settings.push({ line, sign: '~', text: detailed(`topic ${name}`, details), request });
   for (const entry of entries.filter((one) => isOwnSetting(one) && !configs.has(one.name))) {

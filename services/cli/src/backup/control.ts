@@ -7,7 +7,7 @@ import { durationText } from '@naru/observability';
 import { ignoreInGit } from '@naru/runtime/node';
 import { CommandError } from '../command.ts';
 import { withClient } from '../connection.ts';
-import { UsageError, wholeNumber } from '../flags.ts';
+import { remark, UsageError, wholeNumber } from '../flags.ts';
 import { parseDuration } from '../logs/since.ts';
 import { bytesText } from '../reassign/rebalance-text.ts';
 import { tableLines } from '../table.ts';
@@ -35,6 +35,10 @@ export function enable(values: Values, given: string | undefined): Promise<void>
     const before = await admin.describeBackup();
     const url = givenUrl ?? before?.url ?? (await prepareDefault(admin));
     const settings = { url, intervalMs, retainedPoints, excludedTopics: excludedTopics(values) };
+    if (before !== undefined && retainedPoints !== undefined && retainedPoints < before.retainedPoints)
+      remark(
+        `Deleting the scheduled points before the last ${retainedPoints}; up to ${before.retainedPoints} were kept.`,
+      );
     const after = await admin.enableBackup(settings, moveOptions());
     const isSame = before?.state === after.state && settingRows(before).join() === settingRows(after).join();
     print(isSame ? 'The backup is already enabled with these settings.' : 'The backup is enabled.');

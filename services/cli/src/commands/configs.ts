@@ -7,7 +7,7 @@ import type {
 import { type Command, CommandError } from '../command.ts';
 import { configChange } from '../config-change.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
-import { announceExpiry } from '../doctor/loss-notice.ts';
+import { announceRetention } from '../doctor/loss-notice.ts';
 import { canonicalArguments, type FlagValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { warnOfUnusedCompression } from '../topic-compression.ts';
 import { clientFlags, isAboutClients, runForClients } from './configs-of-clients.ts';
@@ -89,7 +89,8 @@ export const command: Command<typeof flags> = {
       if (values.describe) return describe(admin, entity, values.all);
       const resource = { type: entity.type, name: entity.name ?? '' };
       if (entity.name === undefined && !entity.isDefault) throw new UsageError(`--alter needs --entity-name`);
-      if (resource.type === 'topic') await announceExpiry(admin, resource.name, change);
+      if (resource.type === 'topic') await announceRetention(admin, [resource.name], change);
+      if (resource.type === 'broker') await announceRetention(admin, undefined, change);
       await admin.incrementalAlterConfigs([{ resource, ...change }]).orThrow();
       const what = entity.isDefault ? 'default config for brokers in the cluster' : `config for ${titleOf(resource)}`;
       process.stdout.write(`Completed updating ${what}.\n`);

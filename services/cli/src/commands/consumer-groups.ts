@@ -5,7 +5,9 @@ import { printDeletions } from '../consumer-groups/deletions.ts';
 import { describeAll } from '../consumer-groups/describe.ts';
 import { checkGroupFlags, flags, statesOf, timeoutOf, typesOf, type Values } from '../consumer-groups/flags.ts';
 import { namedPartitions, resetOffsets } from '../consumer-groups/reset.ts';
+import { announceRemoval } from '../doctor/loss-notice.ts';
 import { parseFlags, remark, UsageError } from '../flags.ts';
+import { partitionName } from '../partitions.ts';
 import { printTable } from '../table.ts';
 
 const actions = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets', 'validate-regex'] as const;
@@ -49,6 +51,7 @@ async function perform(admin: Admin, action: Exclude<Action, 'validate-regex'>, 
       case 'describe':
         return await describeAll(admin, groupIds.toSorted(), values);
       case 'delete':
+        await announceRemoval(admin, groupIds);
         return printDeletions(
           'consumer',
           await admin.deleteGroups(groupIds, { timeoutMs: timeoutOf(values) }).settled(),
@@ -97,6 +100,8 @@ async function list(admin: Admin, values: Values): Promise<number> {
 async function deleteOffsets(admin: Admin, groupIds: readonly string[], values: Values): Promise<number> {
   if (values.topic.length === 0) throw new UsageError('--delete-offsets needs --topic');
   const partitions = await namedPartitions(admin, values.topic);
+  const named = new Set(partitions.map(partitionName));
+  await announceRemoval(admin, groupIds, (place) => named.has(partitionName(place)));
   let status = 0;
   for (const groupId of groupIds) {
     const outcomes = await admin.deleteGroupOffsets(groupId, partitions, { timeoutMs: timeoutOf(values) }).settled();

@@ -27,12 +27,11 @@ export const command: Command<typeof flags> = {
 function checkFlags(action: Action, values: Values): void {
   const isOfOffsets = action.endsWith('-offsets');
   if (isOfOffsets && values.group.length !== 1) throw new UsageError(`--${action} needs exactly one --group`);
-  checkGroupFlags(action, values);
   if (!isOfOffsets && values.topic.length > 0)
     throw new UsageError('--topic needs --reset-offsets or --delete-offsets');
+  checkGroupFlags(action, values);
   if (values.keys !== undefined && (action !== 'describe' || values.members || values.offsets || values.state === ''))
     throw new UsageError('--keys needs --describe, without --members, --offsets and --state');
-  // A deletion must not take place although the user has asked for a dry run.
   const misplaced = (['dry-run', 'all-topics', 'export'] as const).find((name) => values[name]);
   if (action !== 'reset-offsets' && misplaced) throw new UsageError(`--${misplaced} needs --reset-offsets`);
 }

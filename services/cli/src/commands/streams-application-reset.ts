@@ -3,6 +3,7 @@ import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
 import { flags as shared } from '../consumer-groups/flags.ts';
 import { namedPartitions, resetOffsets } from '../consumer-groups/reset.ts';
+import { announceDeletion } from '../doctor/loss-notice.ts';
 import { type FlagValues, parseFlags, UsageError } from '../flags.ts';
 
 const flags = {
@@ -103,6 +104,7 @@ async function reset(admin: Admin, values: Values, scenario: string): Promise<nu
   }
   const committed = await admin.listGroupOffsets(id, { timeoutMs });
   print(`Deleting inferred internal topics [${internal.join(', ')}]`);
+  await announceDeletion(admin, internal);
   if (!isDryRun && internal.length > 0) await admin.deleteTopics(internal, { timeoutMs }).orThrow();
   const kept = [...new Set(committed.map(({ topic }) => topic))].filter(
     (topic) => candidates.includes(topic) && !internal.includes(topic),

@@ -8,11 +8,11 @@ import {
 } from '@naru/client';
 import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, describeTopics, withClient } from '../connection.ts';
-import { announceDeletion } from '../doctor/loss-notice.ts';
-import { type FlagValues, keyValues, parseFlags, remark, UsageError, wholeNumber } from '../flags.ts';
+import { announceDeletion, announceRetention } from '../doctor/loss-notice.ts';
+import { type FlagValues, keyValues, parseFlags, rejectFlags, remark, UsageError, wholeNumber } from '../flags.ts';
 import { checkRebalanceFlags, rebalanceFlags } from '../reassign/rebalance-flags.ts';
 import { warnOfUnusedCompression } from '../topic-compression.ts';
-import { topicPattern } from '../topic-pattern.ts';
+import { exactTopicPattern, topicPattern } from '../topic-pattern.ts';
 
 const flags = {
   ...bootstrapFlags,
@@ -24,7 +24,7 @@ const flags = {
   topic: {
     kind: 'value',
     value: 'name',
-    doc: 'Name of the topic; a regular expression except with --create (--describe and --list default: all topics)',
+    doc: 'Name of the topic; a regular expression, except with --create; with --delete and --alter, a valid name means only that topic (--describe and --list default: all topics)',
   },
   partitions: {
     kind: 'value',
@@ -82,6 +82,13 @@ const flags = {
 
 type Values = FlagValues<typeof flags>;
 
+const reportFlags = [
+  'under-replicated-partitions',
+  'unavailable-partitions',
+  'under-min-isr-partitions',
+  'at-min-isr-partitions',
+] as const;
+
 export const command: Command<typeof flags> = {
   name: 'topics',
   summary: 'Creates, deletes, describes, lists or alters topics.',
@@ -94,6 +101,10 @@ export const command: Command<typeof flags> = {
       throw new UsageError('specify exactly one of --create, --delete, --describe, --list, --alter');
     checkCreateFlags(values);
     checkMoveFlags(values);
+    // These flags look as if they limited the change.
+    if (values.delete) rejectFlags(values, ['partitions'], 'to --delete, which deletes whole topics');
+    if (values.delete || values.alter)
+      rejectFlags(values, [...reportFlags, 'topics-with-overrides'], 'without --describe');
     const action = { create, delete: remove, describe, list, alter }[actions[0] as 'create'];
     try {
       return await withClient(values, {}, (client) => action(client.admin(), values));
@@ -179,7 +190,9 @@ function parseAssignments(text: string): number[][] {
 async function remove(admin: Admin, values: Values): Promise<number> {
   const names = await matchingTopics(admin, values, requireTopic(values, '--delete'));
   await announceDeletion(admin, names);
-  if (names.length > 0) await admin.deleteTopics(names).orThrow();
+  const outcomes = names.length === 0 ? [] : await admin.deleteTopics(names).settled();
+  for (const { name, error } of outcomes) if (error === undefined) remark(`Deleted topic ${name}.`);
+  orThrow(outcomes);
   return 0;
 }
 
@@ -208,6 +221,7 @@ async function alter(admin: Admin, values: Values): Promise<number> {
     throw new UsageError('--alter needs --partitions or --replication-factor');
   const count = values.partitions === undefined ? undefined : wholeNumber('partitions', values.partitions, 1);
   const names = await matchingTopics(admin, values, requireTopic(values, '--alter'));
+  if (changesSettings) await announceRetention(admin, names, change);
   for (const name of changesSettings ? names : []) {
     await admin.incrementalAlterConfigs([{ resource: { type: 'topic', name }, ...change }]).orThrow();
     process.stdout.write(`Updated config for topic ${name}.\n`);
@@ -222,7 +236,9 @@ async function alter(admin: Admin, values: Values): Promise<number> {
       : (await describeTopics(admin, names)).map(({ name, partitions }) => {
           return { topic: name, count, assignments: parseAssignments(text).slice(partitions.length) };
         });
-  await admin.createPartitions(topics).orThrow();
+  const outcomes = await admin.createPartitions(topics).settled();
+  for (const { name, error } of outcomes) if (error === undefined) remark(`Topic ${name} has ${count} partitions.`);
+  orThrow(outcomes);
   return 0;
 }
 
@@ -241,14 +257,7 @@ async function describe(admin: Admin, values: Values): Promise<number> {
     .describeConfigs(topics.map((topic) => ({ type: 'topic' as const, name: topic.name })))
     .settled();
   orThrow(configs.filter(exists));
-  const reports = (
-    [
-      'under-replicated-partitions',
-      'unavailable-partitions',
-      'under-min-isr-partitions',
-      'at-min-isr-partitions',
-    ] as const
-  ).filter((flag) => values[flag]);
+  const reports = reportFlags.filter((flag) => values[flag]);
   for (const [i, topic] of topics.entries()) {
     if (configs[i]?.error !== undefined) continue;
     const entries = configs[i]?.entries ?? [];
@@ -308,7 +317,7 @@ async function topicNames(admin: Admin, includeInternal = true): Promise<string[
 }
 
 async function matchingTopics(admin: Admin, values: Values, topic: string): Promise<string[]> {
-  const pattern = topicPattern('topic', topic);
+  const pattern = (values.describe ? topicPattern : exactTopicPattern)('topic', topic);
   const names = (await topicNames(admin)).filter((name) => pattern.test(name));
   if (names.length === 0 && !values['if-exists']) throw new CommandError(`Topic '${topic}' does not exist as expected`);
   return names;

@@ -74,6 +74,12 @@ export function checkGroupFlags(action: string, values: GroupValues): void {
   if (action !== 'list' && values.group.length === 0 && !values['all-groups']) {
     throw new UsageError(`--${action} needs --group or --all-groups`);
   }
+  // A deletion must not take place, or go further, because a flag that would limit it is ignored.
+  if (action === 'delete' && values.topic.length > 0)
+    throw new UsageError('--delete deletes whole groups; --delete-offsets deletes their offsets in a --topic');
+  if (action.startsWith('delete') && values['dry-run']) throw new UsageError('--dry-run needs --reset-offsets');
+  if (action !== 'list' && action !== 'describe' && !/^(empty)?$/i.test(values.state ?? ''))
+    throw new UsageError('--state selects groups only with --list');
   const views = [values.members, values.offsets, values.state !== undefined].filter(Boolean);
   if (views.length > 1) throw new UsageError('specify one of --members, --offsets, --state');
   if (action === 'describe' && values.state) throw new UsageError('--state takes no value with --describe');

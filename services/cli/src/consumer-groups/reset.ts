@@ -1,6 +1,7 @@
 import type { Admin, GroupOffset, ListedOffset, OffsetSpec, TopicPartition } from '@naru/client';
 import { CommandError } from '../command.ts';
 import { describeTopics } from '../connection.ts';
+import { announceReset } from '../doctor/loss-notice.ts';
 import { UsageError, wholeNumber } from '../flags.ts';
 import { partitionName, sortedPartitions } from '../partitions.ts';
 import { printTable } from '../table.ts';
@@ -50,6 +51,7 @@ export async function resetOffsets(admin: Admin, groupIds: readonly string[], va
     const offsets = await newOffsets(admin, group.groupId, scenario, values, () =>
       admin.listGroupOffsets(group.groupId, { timeoutMs }),
     );
+    await announceReset(admin, group, offsets);
     if (values.execute) await admin.alterGroupOffsets(group.groupId, offsets, { timeoutMs }).orThrow();
     table.push(...offsets.map((offset): [string, NewOffset] => [group.groupId, offset]));
   }
@@ -80,7 +82,10 @@ export async function newOffsets(
 ): Promise<NewOffset[]> {
   const timeoutMs = timeoutOf(values);
   if (scenario === 'from-file') {
-    const planned = readOffsets(values['from-file'] as string, groupId);
+    const named = values.topic.map(parseTopic);
+    const isNamed = ({ topic, partition }: TopicPartition): boolean =>
+      named.length === 0 || named.some((one) => one.topic === topic && one.partitions?.includes(partition) !== false);
+    const planned = readOffsets(values['from-file'] as string, groupId).filter(isNamed);
     if (planned.length === 0) process.stderr.write(`Error: No reset plan for group ${groupId} found.\n`);
     return clamped(admin, planned, timeoutMs);
   }

@@ -25,7 +25,7 @@ export interface ClusterExamination extends Examination {
 }
 
 /** Enough to pass over two brokers that hang. */
-const timeoutMs = 8_000;
+const clientSettings = { 'default.api.timeout.ms': 8_000, inspects: true };
 
 const untrustedRemedy =
   "add the CA of the brokers to the client's truststore. If this client could connect before and the brokers log " +
@@ -43,24 +43,20 @@ export async function examineCluster(connection: Connection): Promise<ClusterExa
   );
   const reports: NodeReport[] = [];
   try {
-    const [view, backup, rules] = await withClient(
-      connection,
-      { 'default.api.timeout.ms': timeoutMs, inspects: true },
-      async (client) => {
-        const admin = client.admin();
-        const ask = brokerAsker(createNodeRuntime(), admin);
-        // A broker that has lost its session is missing from the metadata, and only that broker knows the cause.
-        const asked = ports.map(async (server) => {
-          const response = await ask(addressOf(server));
-          if (typeof response === 'string') findings.push(unreachableServer(server, response));
-          else if (!(response instanceof Error)) reports.push(...response);
-        });
-        const viewed = Promise.all([viewCluster(admin, ask), examineBackup(admin), examineRules(admin)]);
-        await Promise.allSettled([viewed, ...asked]);
-        await Promise.all(asked);
-        return viewed;
-      },
-    );
+    const [view, backup, rules] = await withClient(connection, clientSettings, async (client) => {
+      const admin = client.admin();
+      const ask = brokerAsker(createNodeRuntime(), admin);
+      // A broker that has lost its session is missing from the metadata, and only that broker knows the cause.
+      const asked = ports.map(async (server) => {
+        const response = await ask(addressOf(server));
+        if (typeof response === 'string') findings.push(unreachableServer(server, response));
+        else if (!(response instanceof Error)) reports.push(...response);
+      });
+      const viewed = Promise.all([viewCluster(admin, ask), examineBackup(admin), examineRules(admin)]);
+      await Promise.allSettled([viewed, ...asked]);
+      await Promise.all(asked);
+      return viewed;
+    });
     const { brokers } = view;
     const unreported = brokers.filter((broker) => broker.reports.length === 0);
     const presented = await presentedFindings(

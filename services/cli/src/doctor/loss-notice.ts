@@ -1,46 +1,102 @@
-import type { Admin, RecordsToDelete } from '@naru/client';
+import type { Admin, RecordsToDelete, TopicPartition } from '@naru/client';
+import {
+  cutAt,
+  deletionImpact,
+  extentsOf,
+  lengthOf,
+  removalImpact,
+  resetImpact,
+  retentionImpact,
+  type SettingsChange,
+  upTo,
+} from '@naru/client/internal';
+import { groupBy } from '@naru/runtime';
 import { createNodeRuntime } from '@naru/runtime/node';
+import { remark } from '../flags.ts';
+import { partitionName } from '../partitions.ts';
 import { brokerAsker, viewBroker } from './cluster-view.ts';
 
-// Commands say how many records they drop before they act. The notices go to standard error, because scripts parse the
+// Commands say what they destroy before they act. The notices go to standard error, because scripts parse the
 // standard output of Kafka's tools. The user may lack the permission to count, which must not prevent the command.
 
 const timeoutMs = 2_000;
 /** The brokers refuse to delete these topics or their records. */
 const brokerTopics = ['__consumer_offsets', '__transaction_state', '__naru_schedules'];
 
-/** Without `targets`, all records of the topics are deleted. Offsets also count transaction markers and gaps. */
+/** Without `targets`, all records of the topics are deleted. */
 export async function announceDeletion(
   admin: Admin,
   topics: readonly string[],
   targets?: readonly RecordsToDelete[],
 ): Promise<void> {
-  const notices = [...new Set(topics)].map(async (topic) => {
-    if (brokerTopics.includes(topic)) return '';
-    const ranges = await admin.fetchTopicOffsets(topic, { timeoutMs }).catch(() => undefined);
-    if (ranges === undefined) return `Could not count the records of ${topic}.\n`;
-    let count = 0;
-    for (const { partition, low, high } of ranges) {
-      const target = targets?.find((each) => each.topic === topic && each.partition === partition);
-      const before = Number(targets === undefined ? -1 : (target?.beforeOffset ?? 0));
-      if (before <= Number(high)) count += Math.max(0, (before < 0 ? Number(high) : before) - Number(low));
-    }
-    return count === 0 ? '' : `Deleting up to ${count} records of ${topic}.\n`;
+  const extents = await extentsOf(
+    admin,
+    topics.filter((topic) => !brokerTopics.includes(topic)),
+  );
+  const befores = new Map(targets?.map((target) => [partitionName(target), Number(target.beforeOffset)]));
+  const spans = extents.spans.flatMap((span) => {
+    const before = targets === undefined ? -1 : (befores.get(partitionName(span)) ?? 0);
+    // The brokers refuse an offset beyond the end.
+    return before > span.end ? [] : { ...span, before: before < 0 ? span.end : before };
   });
+  announce(extents.unknown);
   const scheduled = targets === undefined ? await admin.listScheduledTopics({ timeoutMs }).catch(() => []) : [];
   for (const { topic, waiting } of scheduled) {
-    if (waiting > 0 && topics.includes(topic))
-      process.stderr.write(`Deleting ${waiting} scheduled records of ${topic}.\n`);
+    if (waiting > 0 && topics.includes(topic)) remark(`Deleting ${waiting} scheduled records of ${topic}.`);
   }
-  process.stderr.write((await Promise.all(notices)).join(''));
+  for (const [topic, own] of groupBy(spans, (span) => span.topic)) {
+    if (lengthOf(own) > 0) remark(`Deleting ${upTo(lengthOf(own), 'record')} of ${topic}.`);
+  }
+  announce(await deletionImpact(admin, spans));
+}
+
+/** Also for a dry run. */
+export async function announceReset(
+  admin: Admin,
+  group: Parameters<typeof resetImpact>[1],
+  offsets: Parameters<typeof cutAt>[1],
+): Promise<void> {
+  const { spans, unknown } = await extentsOf(
+    admin,
+    offsets.map(({ topic }) => topic),
+  );
+  announce([...unknown, ...(await resetImpact(admin, group, cutAt(spans, offsets)))]);
+}
+
+/** Without `isSelected`, the groups themselves are deleted, which the brokers refuse while they have members. */
+export async function announceRemoval(
+  admin: Admin,
+  groupIds: readonly string[],
+  isSelected?: (place: TopicPartition) => boolean,
+): Promise<void> {
+  if (groupIds.length === 0) return;
+  const groups = await admin
+    .describeGroups(groupIds, { timeoutMs })
+    .settled()
+    .catch(() => undefined);
+  if (groups === undefined) return remark('Could not count what the groups have not processed.');
+  for (const group of groups) {
+    if (group.members.length === 0 || isSelected) announce(await removalImpact(admin, group, isSelected));
+  }
+}
+
+/** Without `topics`, the change is one of the brokers' defaults. */
+export async function announceRetention(
+  admin: Admin,
+  topics: readonly string[] | undefined,
+  { set, remove }: Omit<SettingsChange, 'of'>,
+): Promise<void> {
+  const impact = await retentionImpact(admin, topics, { of: topics ? 'topic' : 'broker', set, remove }, Date.now());
+  announce([...impact.topics, ...impact.groups]);
+  for (const name of topics ?? []) await announceExpiry(admin, name, { set, remove });
+}
+
+function announce(sentences: readonly string[]): void {
+  for (const sentence of sentences) remark(sentence);
 }
 
 /** The brokers refuse this change for their own topics, but cannot know which topics hold the state of a service. */
-export async function announceExpiry(
-  admin: Admin,
-  name: string,
-  { set, remove }: { readonly set: Readonly<Record<string, unknown>>; readonly remove: readonly string[] },
-): Promise<void> {
+async function announceExpiry(admin: Admin, name: string, { set, remove }: Omit<SettingsChange, 'of'>): Promise<void> {
   const key = 'cleanup.policy';
   if (!remove.includes(key) && !String(set[key]).includes('delete')) return;
   const [described] = await admin

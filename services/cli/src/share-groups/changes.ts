@@ -4,6 +4,7 @@ import { CommandError } from '../command.ts';
 import { printDeletions } from '../consumer-groups/deletions.ts';
 import { timeoutOf } from '../consumer-groups/flags.ts';
 import { newOffsets, scenarioOf } from '../consumer-groups/reset.ts';
+import { announceRemoval, announceReset } from '../doctor/loss-notice.ts';
 import { UsageError } from '../flags.ts';
 import { printTable } from '../table.ts';
 import { print } from './describe.ts';
@@ -24,6 +25,7 @@ export async function resetOffsets(admin: Admin, groupId: string, values: Values
     return current.map((one) => ({ ...one, offset: one.startOffset }));
   });
   if (offsets.length === 0) throw new CommandError(`Share group '${groupId}' has no offsets to reset.`);
+  await announceReset(admin, { groupId, protocolType: 'share' }, offsets);
   if (values.execute) await admin.alterShareGroupOffsets(groupId, offsets, options).orThrow();
   if (values.export) {
     process.stdout.write(`${offsets.map((one) => `${one.topic},${one.partition},${one.offset}\n`).join('')}\n`);
@@ -41,6 +43,7 @@ export async function deleteOffsets(admin: Admin, groupId: string, values: Value
   if (values.topic.length === 0 || values.topic.some((topic) => topic.includes(':'))) {
     throw new UsageError('--delete-offsets needs --topic, without partitions');
   }
+  await announceRemoval(admin, [groupId], ({ topic }) => values.topic.includes(topic));
   const outcomes = await admin
     .deleteShareGroupOffsets(groupId, values.topic, { timeoutMs: timeoutOf(values) })
     .settled();
@@ -54,6 +57,7 @@ export async function deleteGroups(admin: Admin, groupIds: readonly string[], va
   const options = { timeoutMs: timeoutOf(values) };
   const groups = await admin.describeShareGroups(groupIds, options).settled();
   const found = groups.flatMap(({ groupId, error }) => (error ? [] : groupId));
+  await announceRemoval(admin, found);
   const outcomes = await admin.deleteShareGroups(found, options).settled();
   return printDeletions('share', [...groups.filter(({ error }) => error), ...outcomes]);
 }

@@ -1,4 +1,5 @@
 import type { OffsetSpec } from '@naru/client';
+import type { Span } from '@naru/client/internal';
 import { HttpError } from '@naru/http';
 import type { ApiRequest } from '../api-route.ts';
 import type { TopicImage } from '../broker-view.ts';
@@ -10,6 +11,10 @@ export interface ResolvedPosition {
   readonly first: number;
   readonly end: number;
   readonly offset: number;
+}
+
+export function spanOf({ offset, ...position }: ResolvedPosition): Span {
+  return { ...position, before: offset };
 }
 
 /** Resolves the `Position` in the field `name` for the partition in the field `partition`, or for all partitions. */

@@ -1,15 +1,19 @@
+import type { GroupListing } from '@naru/client';
+import { deletionImpact, extentsOf, lengthOf, retentionImpact, type Span, upTo } from '@naru/client/internal';
 import { HttpError } from '@naru/http';
 import type { ApiRequest } from '../api-route.ts';
 import type { Operation } from '../api-types.ts';
 import type { TopicImage } from '../broker-view.ts';
+import { findGroups } from '../cluster/find-ids.ts';
 import { groupsOfTopic } from '../cluster/groups.ts';
 import { settingsOf } from '../cluster/settings.ts';
 import { replicationFactorOf, topicNamed } from '../cluster/topics.ts';
 import type { Fields } from '../fields.ts';
 import { counted, type Planner, patiently } from './plan.ts';
-import { resolvePositions } from './positions.ts';
+import { resolvePositions, spanOf } from './positions.ts';
 
 const validateOnly = { validateOnly: true };
+const groupsMax = 10_000;
 const stateTopics = ['__consumer_offsets', '__transaction_state', '__naru_schedules'];
 
 /** The permission is checked first, so that the response does not reveal whether the topic exists. */
@@ -62,7 +66,14 @@ export const alterTopic: Planner = async (input, request) => {
     return [setting, value ?? '', set[setting] ?? inherited ?? ''] as const;
   });
   const minimum = rows.find(([setting]) => setting === 'min.insync.replicas');
-  const losses = rows.flatMap((row) => lossOf(...row) ?? []);
+  const nowMs = request.view.runtime.clock.wallMs();
+  const change = {
+    of: 'topic',
+    set: Object.fromEntries(Object.entries(set).filter(([key]) => changed.includes(key))),
+    remove,
+  } as const;
+  const impact = await retentionImpact(request.access.admin, [name], change, nowMs);
+  const losses = [...rows.flatMap((row) => lossOf(...row) ?? []), ...impact.topics, ...impact.groups];
   return {
     summary:
       rows.length === 0
@@ -141,13 +152,11 @@ export const deleteRecords: Planner = async (input, request) => {
     throw new HttpError(400, `records cannot be deleted from ${name}, because its cleanup.policy lacks 'delete'`);
   }
   const positions = (await resolvePositions(input, 'before', image, request)).filter((one) => one.offset > one.first);
-  const records = counted(
-    positions.reduce((sum, { first, offset }) => sum + offset - first, 0),
-    'record',
-  );
+  const spans = positions.map(spanOf);
+  const records = upTo(lengthOf(spans), 'record');
   return {
     summary: positions.length === 0 ? `${name} has no records before this position.` : `Delete ${records} of ${name}.`,
-    columns: ['Partition', 'First offset', 'New first offset', 'Deleted', 'Kept'],
+    columns: ['Partition', 'First offset', 'New first offset', 'Deleted, at most', 'Kept, at most'],
     rows: positions.map(({ partition, first, offset, end }) => [
       partition,
       first,
@@ -155,7 +164,7 @@ export const deleteRecords: Planner = async (input, request) => {
       offset - first,
       end - offset,
     ]),
-    warnings: ['Deleted records cannot be restored.'],
+    warnings: ['Deleted records cannot be restored.', ...(await groupLosses(request, name, spans))],
     confirmation: name,
     basis: id,
     apply: async (admin) => {
@@ -166,13 +175,19 @@ export const deleteRecords: Planner = async (input, request) => {
   };
 };
 
+async function groupLosses(request: ApiRequest, topic: string, spans: readonly Span[]): Promise<string[]> {
+  let omitted = 0;
+  const candidates = async (): Promise<readonly GroupListing[]> => {
+    const { items, omittedCount } = await findGroups(request, { topic, limit: groupsMax });
+    omitted = omittedCount;
+    return items;
+  };
+  const losses = await deletionImpact(request.access.admin, spans, { candidates });
+  return omitted === 0 ? losses : [...losses, `${counted(omitted, 'further group')} of ${topic} were not checked.`];
+}
+
 export const deleteTopic: Planner = async (input, request) => {
   const { name: topic, id, partitions } = topicIn(input.only('topic'), 'delete', request);
-  const led = [...partitions.keys()].filter((partition) => (partitions[partition]?.state?.leader ?? -1) >= 0);
-  const list = async (spec: 'earliest' | 'latest'): Promise<Map<number, number>> => {
-    const found = await request.access.admin.listOffsets(led.map((partition) => ({ topic, partition, spec })));
-    return new Map(found.map(({ partition, offset }) => [partition, Number(offset)]));
-  };
   // An offline group coordinator must not prevent the deletion.
   const readers = groupsOfTopic({ ...request, topic }).then(
     ({ groups }) =>
@@ -186,12 +201,14 @@ export const deleteTopic: Planner = async (input, request) => {
         .map(({ waiting }) => `${counted(waiting, 'scheduled record')} will never be delivered.`),
     () => ['The scheduled records of the topic could not be counted.'],
   );
-  const [firsts, ends] = await Promise.all([list('earliest'), list('latest')]);
+  const { spans } = await extentsOf(request.access.admin, [topic]);
+  const counts = new Map(spans.map((span) => [span.partition, lengthOf([span])]));
+  const losses = await groupLosses(request, topic, spans);
   return {
     summary: `Delete the topic ${topic} with all its records.`,
-    columns: ['Partition', 'Records'],
-    rows: partitions.map((_, i) => [i, ends.has(i) ? (ends.get(i) ?? 0) - (firsts.get(i) ?? 0) : 'unknown']),
-    warnings: ['A deleted topic cannot be restored.', ...(await readers), ...(await scheduled)],
+    columns: ['Partition', 'Records, at most'],
+    rows: partitions.map((_, i) => [i, counts.get(i) ?? 'unknown']),
+    warnings: ['A deleted topic cannot be restored.', ...(await readers), ...losses, ...(await scheduled)],
     confirmation: topic,
     basis: id,
     apply: async (admin) => {

@@ -74,7 +74,7 @@ test.each<[string, Partial<Acl>, RegExp]>([
 });
 
 test('every permission that a request needs can be denied', () => {
-  for (const { operation, type } of clientApis.flatMap(({ needs }) => needs.flatMap(({ oneOf }) => oneOf))) {
+  for (const { operation, type } of clientApis.flatMap(({ rule }) => rule.needs.flatMap(({ oneOf }) => oneOf))) {
     const denial = { ...acl, resourceType: type, resourceName: 'kafka-cluster', operation, permission: 'deny' };
     expect(parseNewAcl(denial, users)).toMatchObject({ ok: true });
   }
