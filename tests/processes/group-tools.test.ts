@@ -207,7 +207,7 @@ describe('reset-offsets', () => {
     const expected = {
       status: 0,
       stdout: resetTable(resetRow(group, 't', 0, first), resetRow(group, 't', 1, second)),
-      stderr: '',
+      stderr: first > 5 ? `The group ${group} will skip up to ${first + second - 10} unread records of t.\n` : '',
     };
     expect(await groups(...argv, '--dry-run')).toEqual(expected);
     const offsets = async () =>
@@ -263,7 +263,11 @@ describe('reset-offsets', () => {
     expect(both.stdout).toBe('"one","t",0,5\n"one","t",1,5\n"two","u",1,2\n\n');
     const file = cluster.file('plan.csv', both.stdout.replace('"two","u",1,2', '"two","u",1,9'));
     const set = await groups('--reset-offsets', '--group', 'two', '--from-file', file, '--execute');
-    expect(set).toEqual({ status: 0, stdout: resetTable(resetRow('two', 'u', 1, 9)), stderr: '' });
+    expect(set).toEqual({
+      status: 0,
+      stdout: resetTable(resetRow('two', 'u', 1, 9)),
+      stderr: 'The group two will skip up to 7 unread records of u.\n',
+    });
     cluster.file('plan.csv', single.stdout.replace('1,5', '1,6'));
     expect((await groups('--reset-offsets', '--group', 'one', '--from-file', file, '--execute')).stdout).toBe(
       resetTable(resetRow('one', 't', 0, 5), resetRow('one', 't', 1, 6)),
@@ -298,13 +302,15 @@ describe('delete', () => {
         row(['t', 1, 'Successful'], [30, 15, 15]),
         '',
       ].join('\n'),
-      stderr: '',
+      stderr: 'The group dying will lose its position before up to 18 unread records of t.\n',
     });
     expect(await cluster.client.admin().listGroupOffsets('dying')).toHaveLength(1);
     expect(await groups('--delete', '--group', 'dying')).toEqual({
       status: 0,
       stdout: "Deletion of requested consumer groups ('dying') was successful.\n",
-      stderr: '',
+      stderr: expect.stringMatching(
+        /^The group dying will lose its position before up to \d+ unread records of u\.\n$/,
+      ),
     });
     expect((await groups('--list')).stdout.split('\n')).not.toContain('dying');
   });

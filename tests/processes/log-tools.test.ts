@@ -96,7 +96,7 @@ test('kafka-delete-records.sh deletes on all replicas and prints the new log sta
     status: 0,
     stdout:
       'Executing records delete operation\nRecords delete operation completed:\npartition: t-0\tlow_watermark: 2\n',
-    stderr: 'Deleting up to 2 records of t.\n',
+    stderr: 'Deleting up to 2 records of t.\nThe group g will lose up to 2 unread records of t.\n',
   });
   const far = offsets('far', [{ topic: 't', partition: 0, offset: 9 }]);
   const refused = await deleteRecords('--offset-json-file', far);

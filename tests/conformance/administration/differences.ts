@@ -228,6 +228,8 @@ const clusterPermissions: readonly Difference[] = [
     subject: 'An ACL or a quota that [can never match](../security/authorization.md#rules-that-can-never-match)',
     naru: 'INVALID_REQUEST',
     kafka: 'Stores it',
+    mismatches: [code('CreateAcls', 'INVALID_REQUEST', 'NONE')],
+    sent: /User:pasted/,
   },
   {
     subject: 'DeleteTopics with Delete on the cluster, if an ACL denies Delete on the topic',

@@ -69,6 +69,14 @@ export const examples: Readonly<Record<string, Action>> = {
     await session.send(apis.deleteTopics, { topics: [{ name }, { name }], timeoutMs });
   },
 
+  async unmatchableAcls({ session }) {
+    const creations = [
+      allow('pasted', aclOperations.read, aclTypes.topic, 'orders '),
+      allow('pasted', aclOperations.create, aclTypes.group, 'billing'),
+      allow('pasted ', aclOperations.read, aclTypes.topic, 'orders'),
+    ];
+    await session.send(apis.createAcls, { creations });
+  },
   async deniedDeletion({ session }) {
     const name = session.name('orders');
     const creations = [

@@ -42,9 +42,10 @@ export function allow(user: string, operation: number, resourceType: number, res
 }
 
 export function validAcl(choose: Choices): Acl {
+  const topic = (): string => choose.topic().replace(/[^\w.-]|^$/g, '-');
   const [type, name] = choose.pick([
-    [aclTypes.topic, choose.topic()],
-    [aclTypes.topic, choose.topic()],
+    [aclTypes.topic, topic()],
+    [aclTypes.topic, topic()],
     [aclTypes.group, choose.group()],
     [aclTypes.group, choose.group()],
     [aclTypes.transactionalId, choose.session.name('payments')],

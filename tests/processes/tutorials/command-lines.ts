@@ -63,7 +63,7 @@ export const introduction: readonly CommandLine[] = [
   },
   {
     line: 'bin/kafka-topics.sh --bootstrap-server localhost:9092 --topic hello --alter --partitions 4',
-    prints: silent,
+    prints: /^Topic hello has 4 partitions\.\n$/,
   },
   {
     line: 'bin/kafka-configs.sh --bootstrap-server localhost:9092 --entity-type topics --entity-name hello --alter --add-config retention.ms=86400000',
