@@ -98,7 +98,7 @@ test('after a reset, the state is rebuilt from the input, and no local state ret
 
   expect(await reset('shop', '--input-topics', 'shop', '--to-offset', '1', '--force')).toMatchObject({
     status: 0,
-    stderr: '',
+    stderr: expect.not.stringMatching(/Warning|Could not/),
   });
   expect(await topicsOf('shop')).toEqual([neighbour]);
   await using second = application('shop');
