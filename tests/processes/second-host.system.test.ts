@@ -66,7 +66,14 @@ describe.skipIf(probe.status !== 0)('a second host without credentials', { timeo
   /** Returns the addresses in the settings of the processes. A connector writes `private-topic`. */
   async function startSecured(): Promise<Targets> {
     const coordinator = {
-      ...{ ...common, ...tlsOf('coordinator-1'), 'node.id': 1, 'listen.host': '', 'metrics.port': 9405 },
+      ...{
+        ...common,
+        ...tlsOf('coordinator-1'),
+        'node.id': 1,
+        'data.dir': 'data',
+        'listen.host': '',
+        'metrics.port': 9405,
+      },
       ...{ 'security.protocol': 'SSL', 'coordinator.principals': 'User:CN=coordinator-{id}' },
     };
     const broker = {
@@ -134,7 +141,11 @@ describe.skipIf(probe.status !== 0)('a second host without credentials', { timeo
   });
 
   test('keeps a broker with SASL from starting if it can use the coordinator, which the broker reaches locally', async () => {
-    const coordinator = node('coordinator', 'open-coordinator', { 'node.id': 1, 'listen.host': '' });
+    const coordinator = node('coordinator', 'open-coordinator', {
+      'node.id': 1,
+      'data.dir': 'data',
+      'listen.host': '',
+    });
     const listeners = `SASL_PLAINTEXT://${host}:9092,PLAINTEXT://127.0.0.1:9093`;
     const broker = node('broker', 'beside-open', { ...sasl, listeners });
     const refusal = /the coordinator at 127.0.0.1:2181 admits other hosts .* network.trusted=true/;

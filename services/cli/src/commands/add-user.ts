@@ -33,7 +33,8 @@ export const command: Command<typeof flags> = {
       import('@naru/broker'),
       import('@naru/runtime/node'),
     ]);
-    const file = readProperties(readFileSync(values.config)).values;
+    // This command opens no port, and must also work with the file of a running broker of release 0.9.1.
+    const file = { 'network.trusted': 'true', ...readProperties(readFileSync(values.config)).values };
     const config = readBrokerConfig({ file, overrides: keyValues('override', values.override) }, hostSources);
     for (const user of users) {
       await addUser(createNodeRuntime(), config, user).catch((error: Error) => {

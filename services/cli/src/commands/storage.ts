@@ -90,7 +90,10 @@ async function configOf(path: string): Promise<BrokerConfig> {
   const { parseServerConfig, readBrokerConfig } = await import('@naru/broker');
   const given = { file: readPropertiesFile(path), overrides: {} };
   const host = serverHost();
-  if (host.container === undefined || Object.keys(given.file).length > 0) return readBrokerConfig(given, hostSources);
+  if (host.container === undefined || Object.keys(given.file).length > 0) {
+    // Formatting opens no port, and `naru server` may close the coordinator's port that the file would open.
+    return readBrokerConfig({ ...given, file: { 'network.trusted': 'true', ...given.file } }, hostSources);
+  }
   return readBrokerConfig(given, hostSources, (input, jaas) => parseServerConfig(input, jaas, host));
 }
 
