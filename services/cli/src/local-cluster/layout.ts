@@ -164,3 +164,9 @@ export function nodeProperties(dataDirectory: string, node: NodeLayout, layout: 
     ...security,
   };
 }
+
+/** Releases up to 0.9.1 wrote this pair into each broker's file. It would not follow the size of the cluster. */
+export function withoutFormerDefaults(properties: Record<string, string>): Record<string, string> {
+  const { 'default.replication.factor': factor, 'min.insync.replicas': minimum, ...others } = properties;
+  return ['1 1', '2 2', '3 2'].includes(`${factor} ${minimum}`) ? others : properties;
+}

@@ -14,6 +14,7 @@ import {
   nodesOf,
   propertiesFile,
   readLayout,
+  withoutFormerDefaults,
   writeLayout,
 } from './layout.ts';
 import { prepareCertificates } from './node-certificates.ts';
@@ -253,7 +254,7 @@ export class Supervisor {
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     }
-    if (node.kind === 'broker') existing = withConsoleServices(existing, dataDirectory, layout);
+    if (node.kind === 'broker') existing = withConsoleServices(withoutFormerDefaults(existing), dataDirectory, layout);
     // The console's printed address has this name, which need not resolve to the default of 127.0.0.1.
     existing['metrics.host'] ??= 'localhost';
     const settings = node.kind === 'broker' ? brokerSettings : {};
