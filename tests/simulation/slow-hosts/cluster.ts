@@ -16,7 +16,7 @@ export type Version = keyof typeof releases | 'current';
 
 type Code = typeof import('@naru/broker') & Partial<typeof import('@naru/service-process')>;
 
-async function loadCode(version: Version): Promise<Code> {
+export async function loadCode(version: Version): Promise<Code> {
   if (version === 'current') return { ...(await import('@naru/broker')), ...(await import('@naru/service-process')) };
   const root = checkOutRelease(releases[version]);
   const load = (path: string) => import(pathToFileURL(join(root, path, 'src/index.ts')).href);

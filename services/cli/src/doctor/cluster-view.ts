@@ -1,4 +1,4 @@
-import { type Admin, type ClusterDescription, KafkaError, type TopicDescription } from '@naru/client';
+import { type Admin, type ClusterDescription, type ConfigEntry, KafkaError, type TopicDescription } from '@naru/client';
 import type { Address, Runtime } from '@naru/runtime';
 import { namesCodec, recompressionSetting } from '../topic-compression.ts';
 import { askBroker, askHttpPort, type NodeReport } from './node-report.ts';
@@ -25,6 +25,8 @@ export interface BrokerView {
   readonly coordinators?: readonly CoordinatorAddress[];
   /** Whether the broker is known to ignore the `compression.type` of topics. */
   readonly keepsCodecs?: boolean;
+  /** Empty if this client may not read them. */
+  readonly settings?: readonly ConfigEntry[] | undefined;
 }
 
 export interface CoordinatorAddress {
@@ -36,6 +38,9 @@ export interface TopicView extends TopicDescription {
   readonly minInsyncReplicas: number;
   readonly hasCodec?: boolean;
   readonly hasSizeLimit?: boolean;
+  readonly hasDefaultMinIsr?: boolean;
+  /** Whether records expire by a time that the topic does not set. */
+  readonly hasDefaultRetention?: boolean;
 }
 
 /** The state of a cluster as seen by a client on this machine. */
@@ -113,7 +118,7 @@ export async function viewBroker(
     .filter((server) => server !== '' && (!isLoopback(server) || isLoopback(broker.host)))
     .map((address) => ({ address, isEncrypted: setting('coordinator.security.protocol') === 'SSL' }));
   const keepsCodecs = setting(recompressionSetting).toLowerCase() === 'false';
-  const view = { ...broker, unreachable: undefined, coordinators, keepsCodecs };
+  const view = { ...broker, unreachable: undefined, coordinators, keepsCodecs, settings: entries };
   if (!(response instanceof Error)) return { ...view, reports: response };
   const address = httpAddressOf(broker.host, setting('metrics.host'), Number(setting('metrics.port') || -1));
   const report = address && (await askHttpPort(`broker ${broker.id}`, `http://${address}`));
@@ -131,6 +136,10 @@ export function isLoopback(address: string): boolean {
   return /^(?:localhost|127\.|\[?::1\b)/.test(address);
 }
 
+export function isSet(entry: ConfigEntry | undefined): boolean {
+  return entry !== undefined && entry.source !== 'default';
+}
+
 async function viewTopics(admin: Admin): Promise<TopicView[]> {
   const described = (await admin.describeTopics().settled()).flatMap((topic) => ('error' in topic ? [] : [topic]));
   const views: TopicView[] = [];
@@ -138,14 +147,20 @@ async function viewTopics(admin: Admin): Promise<TopicView[]> {
     const topics = described.slice(start, start + topicsPerRequest);
     const configs = await admin.describeConfigs(topics.map(({ name }) => ({ type: 'topic', name }))).settled();
     for (const [i, topic] of topics.entries()) {
-      const setting = (wanted: string) => configs[i]?.entries.find(({ name }) => name === wanted)?.value;
+      const entry = (wanted: string) => configs[i]?.entries.find(({ name }) => name === wanted);
+      const setting = (wanted: string) => entry(wanted)?.value;
       const value = setting('min.insync.replicas');
       const [hasCodec, hasSizeLimit] = [
         namesCodec(setting('compression.type')),
         Number(setting('retention.bytes')) >= 0,
       ];
+      const defaults = {
+        hasDefaultMinIsr: !isSet(entry('min.insync.replicas')),
+        hasDefaultRetention: /delete/.test(setting('cleanup.policy') ?? '') && !isSet(entry('retention.ms')),
+      };
       // A topic without a value was deleted after it was described.
-      if (value !== undefined) views.push({ ...topic, minInsyncReplicas: Number(value), hasCodec, hasSizeLimit });
+      if (value !== undefined)
+        views.push({ ...topic, minInsyncReplicas: Number(value), hasCodec, hasSizeLimit, ...defaults });
     }
   }
   return views;

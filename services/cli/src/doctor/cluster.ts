@@ -11,6 +11,7 @@ import type { Examination, Finding } from './finding.ts';
 import { counted } from './finding.ts';
 import type { NodeReport } from './node-report.ts';
 import { examineRules } from './unmatchable-rules.ts';
+import { upgradeFindings } from './upgrade.ts';
 
 export interface Connection {
   readonly 'bootstrap-server': string;
@@ -72,6 +73,7 @@ export async function examineCluster(connection: Connection): Promise<ClusterExa
         ...findings,
         ...presented,
         ...findingsOf(view),
+        ...upgradeFindings(view),
         ...rules.findings,
         ...(hasBackupCondition ? [] : backup.findings),
       ],
