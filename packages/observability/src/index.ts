@@ -5,3 +5,4 @@ export * from './condition-probes.ts';
 export * from './conditions.ts';
 export * from './logger.ts';
 export * from './metrics/index.ts';
+export { quoted } from './quoted.ts';

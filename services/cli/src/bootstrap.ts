@@ -1,6 +1,6 @@
 import type { Client } from '@naru/client';
+import { quoted } from '@naru/observability';
 import { CommandError } from './command.ts';
-import { quoted } from './doctor/finding.ts';
 import { UsageError } from './flags.ts';
 
 /** The flags with which every tool connects to a cluster. */

@@ -1,6 +1,7 @@
 // Decides whether a change has made something worse. See docs/operations/change-check.md.
+import { quoted } from '@naru/observability';
 import { CommandError } from '../command.ts';
-import { listed, quoted } from '../doctor/finding.ts';
+import { listed } from '../doctor/finding.ts';
 import { remark, UsageError } from '../flags.ts';
 import { graceMs, type Trouble } from '../waiting.ts';
 import { type Baseline, nameOf } from './baseline.ts';

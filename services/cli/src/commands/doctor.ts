@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
+import { quoted } from '@naru/observability';
 import type { Command } from '../command.ts';
 import { bootstrapFlags } from '../connection.ts';
 import type { Subject } from '../doctor/examine.ts';
-import { isHealthy, quoted, textOf } from '../doctor/finding.ts';
+import { isHealthy, textOf } from '../doctor/finding.ts';
 import { type FlagValues, parseFlags, UsageError } from '../flags.ts';
 import { askControl } from '../local-cluster/control.ts';
 import {

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import type { Admin } from '@naru/client';
+import { quoted } from '@naru/observability';
 import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
-import { quoted } from '../doctor/finding.ts';
 import { type FlagValues, parseFlags, UsageError } from '../flags.ts';
 import { installation } from '../installation.ts';
 import { allPartitions, giveUp, isOn, leaderlessText } from '../reassign/lost-partitions.ts';

@@ -1,3 +1,4 @@
+import { quoted } from '@naru/observability';
 import { RenewableTls } from '@naru/runtime/certificates';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { examineCluster } from './cluster.ts';
@@ -5,7 +6,7 @@ import { coordinators } from './cluster-findings.ts';
 import type { CoordinatorAddress } from './cluster-view.ts';
 import { withConnectorNames } from './connector-names.ts';
 import { clientTlsOf, encryptedConnection } from './encrypted-connection.ts';
-import { combined, type Examination, type Finding, quoted } from './finding.ts';
+import { combined, type Examination, type Finding } from './finding.ts';
 import { examineHost, readNode, type StartCommand } from './host.ts';
 import { askCoordinator, askHttpPort, type NodeReport } from './node-report.ts';
 import { reportFindings } from './report-findings.ts';

@@ -49,11 +49,6 @@ export function textOf(examination: Examination): string {
     .join('');
 }
 
-/** Quotes a word for a POSIX shell. */
-export function quoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
-}
-
 const namedMax = 5;
 
 /** Lists the first few names, followed by the number of remaining names. */

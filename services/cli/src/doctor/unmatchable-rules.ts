@@ -1,8 +1,9 @@
 import { type KnownUsers, userNameProblem } from '@naru/broker/validation';
 import { type AclBinding, type Admin, type ClientQuota, KafkaError } from '@naru/client';
+import { quoted } from '@naru/observability';
 import { aclProblem } from '../acls/unmatchable.ts';
 import { lacksAuthorizer } from '../apply/cluster-state.ts';
-import { counted, type Examination, type Finding, quoted } from './finding.ts';
+import { counted, type Examination, type Finding } from './finding.ts';
 
 const namedMax = 20;
 

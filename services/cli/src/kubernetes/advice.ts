@@ -1,5 +1,5 @@
 // A message ends with the commands that it advises, each on an indented line that can be pasted into a shell.
-import { quoted } from '../doctor/finding.ts';
+import { quoted } from '@naru/observability';
 import type { Kubectl } from './kubectl.ts';
 
 function shellLine(words: readonly string[]): string {

@@ -4,8 +4,8 @@ import { connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
+import { quoted } from '@naru/observability';
 import { CommandError } from '../command.ts';
-import { quoted } from '../doctor/finding.ts';
 import { type ClusterLayout, defaultDataDirectory, type NodeKind, readLayout } from './layout.ts';
 import type { NodeStatus } from './node-process.ts';
 

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { Condition, Notice } from '@naru/observability';
-import { quoted } from '../doctor/finding.ts';
+import { quoted } from '@naru/observability';
 import type { NodeLayout, ServiceName } from './layout.ts';
 
 export type NodeState = 'starting' | 'running' | 'down';

@@ -2,11 +2,11 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { addCoordinator, QuorumClient, removeCoordinator } from '@naru/coordinator';
+import { quoted } from '@naru/observability';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { CommandError } from '../command.ts';
 import { readCoordinatorConfig } from '../commands/coordinator-actions.ts';
 import { describeTopics, readClientSettings } from '../connection.ts';
-import { quoted } from '../doctor/finding.ts';
 import {
   bootstrapServers,
   brokersMax,

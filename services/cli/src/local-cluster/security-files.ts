@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { quoted } from '../doctor/finding.ts';
+import { quoted } from '@naru/observability';
 
 /** The super user that a secure cluster creates on its first start. */
 export const firstUser = 'admin';

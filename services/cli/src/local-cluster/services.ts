@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { formatProperties, parseProperties } from '@naru/config';
-import { quoted } from '../doctor/finding.ts';
+import { quoted } from '@naru/observability';
 import { bootstrapServers, type ClusterLayout, type ServiceName, serviceNames } from './layout.ts';
 import {
   authorityFile,

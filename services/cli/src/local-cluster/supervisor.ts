@@ -2,9 +2,9 @@ import { chmodSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { formatProperties, parseProperties } from '@naru/config';
 import type { Notice } from '@naru/observability';
+import { quoted } from '@naru/observability';
 import { closeToOthers, createNodeRuntime, ignoreInGit } from '@naru/runtime/node';
 import { CommandError } from '../command.ts';
-import { quoted } from '../doctor/finding.ts';
 import { askControl, type ControlRequest, type ControlResponse, serveControl } from './control.ts';
 import {
   type ClusterLayout,

@@ -1,4 +1,4 @@
-import type { GroupProblem, Probe } from '@naru/observability';
+import { type GroupProblem, type Probe, quoted } from '@naru/observability';
 import type { shareState } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
 import type { RemovalGate } from '../../replication/removal/removal-gate.ts';
@@ -22,13 +22,13 @@ export function heldRetention(gate: Pick<RemovalGate, 'held'>): Probe {
 function problemOf(holds: readonly (shareState.JobHold & { readonly topic: string })[]): GroupProblem {
   const { groupId: group, topic, isAbandoned } = holds[0]!;
   const places = shown([...new Set(holds.map(({ partition }) => `${topic}-${partition}`))]);
-  const deletion = `\`naru share-groups --delete --group ${group}\``;
+  const deletion = `\`naru share-groups --delete --group ${quoted(group)}\``;
   const expiry = `\`naru configs --alter --topic ${topic} --add-config retention.ms=604800000\``;
   let cause = `it has unfinished jobs; let its workers finish them, or give them up with ${deletion} or ${expiry}`;
   if (isAbandoned)
     cause = `it has had no member for that time, and loses its jobs before a disk fills; start its workers, or run ${deletion}`;
   else if (holds.every(({ isDead }) => isDead))
-    cause = `it has dead jobs, which it loses before a disk fills; run \`naru dead-jobs retry --group ${group} --all\`, or give them up with ${expiry}`;
+    cause = `it has dead jobs, which it loses before a disk fills; run \`naru dead-jobs retry --group ${quoted(group)} --all\`, or give them up with ${expiry}`;
   return {
     group,
     topic,
