@@ -48,6 +48,54 @@ const behaviour: readonly Difference[] = [
   },
   { subject: 'Default `listeners`', naru: 'The loopback interface', kafka: 'All interfaces' },
   {
+    subject: 'Default replication factor',
+    naru: 'One replica for each broker, at most 3. Missing replicas are added as brokers join',
+    kafka: '1',
+  },
+  { subject: 'Default `min.insync.replicas`', naru: '2 with three or more replicas, and otherwise 1', kafka: '1' },
+  {
+    subject: 'Default retention',
+    naru: '[Also counts from the arrival of a record, and keeps unfinished and dead jobs](../operations/topics.md#the-default-retention)',
+    kafka: 'Counts from its timestamp, and ignores share groups',
+  },
+  {
+    subject: 'Default retention of offsets',
+    naru: '[As long as their topic](../operations/losses.md#offsets-of-idle-groups), within a limit of memory',
+    kafka: 'Seven days',
+  },
+  {
+    subject: 'Data directories',
+    naru: 'The shipped files use `naru-data`. [Other users have no access](../operations/configuration.md#data-directories), and a node does not leave the data of a default path behind',
+    kafka: 'The shipped files use `/tmp`, and the umask applies',
+  },
+  {
+    subject:
+      'A broker that authenticates clients, Connect or the registry has an [open port](../security/overview.md#open-ports)',
+    naru: 'Does not start without `network.trusted=true`',
+    kafka: 'Starts',
+  },
+  {
+    subject: 'Connect has an http and an https listener',
+    naru: 'The http listener serves only probes and metrics',
+    kafka: 'Both serve the API',
+  },
+  { subject: '`super.users` without an authorizer', naru: 'The broker does not start', kafka: 'Has no effect' },
+  {
+    subject: 'A SCRAM credential is deleted',
+    naru: 'Its connections are closed',
+    kafka: 'They stay until they authenticate again',
+  },
+  {
+    subject: 'An [isolated broker](fault-model.md#an-isolated-broker)',
+    naru: 'Names only the other brokers, and closes the connection for requests that depend on metadata',
+    kafka: 'Responds from its last metadata',
+  },
+  {
+    subject: 'An unclean election loses the marker of a transaction',
+    naru: 'The command of the election writes it again if the outcome is known',
+    kafka: 'The transaction hangs',
+  },
+  {
     subject: 'Batch validation',
     naru: 'Checks the number and the [timestamps](timestamps.md) of the records, but does not decompress a batch whose header has the current time. Keys, values and headers are checked only if the topic is compacted or has `check.records=true`. Otherwise, a malformed record causes an error in consumers',
     kafka: 'Checks every record',
