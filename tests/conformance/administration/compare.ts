@@ -43,6 +43,8 @@ function byIdentity(items: readonly Struct[]): Struct {
 
 /** Returns lines of the form `PATH: NARU instead of KAFKA`. Below different error codes, nothing else is compared. */
 function mismatches(path: string, naru: unknown, kafka: unknown): string[] {
+  // The default of Naru's own tag is not sent, and a recording may lack the field.
+  if (path === 'Metadata.isIsolated' && naru === false && kafka === undefined) return [];
   // The first replica is the preferred leader.
   if (/\.(replicaNodes|replicas)$/.test(path)) return mismatches(`${path} in order`, String(naru), String(kafka));
   if (Array.isArray(naru) && Array.isArray(kafka) && [...naru, ...kafka].every(isStruct)) {

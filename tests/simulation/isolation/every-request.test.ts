@@ -114,3 +114,12 @@ test('the first Metadata response to KafkaJS names the other brokers without an 
   const { brokers = [], topics } = peer.response(apis.metadata, 6, id) ?? {};
   expect([brokers.map(({ nodeId }) => nodeId).sort(), topics]).toEqual([[2, 3], []]);
 });
+
+test('the handshake of librdkafka is slow enough for another bootstrap server to win', async () => {
+  const { sim, client, addressOf } = stage.cluster;
+  const peer = await sim.complete(KafkaPeer.connect(client.runtime.network, addressOf(1)));
+  const id = peer.send(apis.apiVersions, 3, { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '2' });
+  await sim.runFor(2_000);
+  expect(peer.answered).toEqual([]);
+  await sim.runUntil(() => peer.answered.includes(id), 3_000);
+});

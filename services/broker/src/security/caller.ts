@@ -31,6 +31,8 @@ export class ClientSession implements Caller {
   login: Authenticator | undefined;
   /** In Naru's gRPC protocol, a connection has one client id. In Kafka's protocol, each request carries it. */
   clientId = '';
+  /** See `KafkaCaller`. */
+  handshakeVersion: number | undefined;
   #principal: Principal;
 
   constructor(host: string, listener: string, principal: Principal, connectedMs = 0) {

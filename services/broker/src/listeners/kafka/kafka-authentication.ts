@@ -122,6 +122,7 @@ export class KafkaAuthentication implements ConnectionHandler {
     const { flexible, request } = api.api;
     const clientId = readClientId(reader, apiVersion >= flexible.min && apiVersion <= flexible.max) ?? '';
     const { host, listener, principal, login } = this.#options.session;
+    if (apiKey === apiVersionsKey) this.#options.session.handshakeVersion = apiVersion;
     api.serve({
       request: request.decode(reader, apiVersion) as never,
       version: apiVersion,

@@ -122,7 +122,6 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
   /** When the requests that are being started were read, or when the one in `#next` began to wait. */
   #receivedMs: number | undefined;
   #heldSinceMs = 0;
-  #handshakeVersion: number | undefined;
   #outstandingBytes = 0;
   #isReserved = false;
   /** Encoded responses that wait for earlier ones. */
@@ -368,7 +367,8 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     const { apiVersion, correlationId } = start;
     const { clientId, request } = decoded;
     const slot = this.#admit(api, apiVersion, correlationId, frameBytes, startedMs);
-    const { host, listener, principal, login, connectedMs } = this.#options.session;
+    const { session } = this.#options;
+    const { host, listener, principal, login, connectedMs, handshakeVersion } = session;
     const caller = {
       host,
       listener,
@@ -376,10 +376,10 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
       clientId,
       login,
       connectedMs,
-      handshakeVersion: this.#handshakeVersion,
+      handshakeVersion,
     };
-    if (api.api.key === apis.apiVersions.key) this.#handshakeVersion = apiVersion;
-    else if (api.api.key === apis.metadata.key) this.#handshakeVersion = undefined;
+    if (api.api.key === apis.apiVersions.key) session.handshakeVersion = apiVersion;
+    else if (api.api.key === apis.metadata.key) session.handshakeVersion = undefined;
     this.#recordArrival(slot, caller);
     let isCompleted = false;
     const cancel = api.serve({

@@ -1,8 +1,10 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
+import { type Awaitable, mapAwaitable } from '../authorization/acl-rule.ts';
 import { nothing } from '../authorization/required-acls.ts';
 import { featuresFor } from './admin/features.ts';
 import { type KafkaApi, simpleApi } from './kafka-api.ts';
 import type { KafkaDependencies } from './kafka-dependencies.ts';
+import { delayHandshake } from './metadata/redirection.ts';
 import { unexpected } from './unexpected-error.ts';
 
 /** Allowed characters of software names and versions (KIP-511). */
@@ -20,10 +22,16 @@ type Response = ResponseOf<typeof apis.apiVersions>;
  */
 export function apiVersionsApi(deps: KafkaDependencies, served: () => Iterable<KafkaApi>): KafkaApi {
   const options = { versions: [0, 5], needs: nothing, onError: unexpected(deps.logger) } as const;
-  return simpleApi(apis.apiVersions, options, (request, version): Response => {
+  return simpleApi(apis.apiVersions, options, (request, version): Awaitable<Response> => {
     const errorCode = version < softwareVersion ? errorCodes.NONE : errorOf(deps, request);
     if (errorCode !== errorCodes.NONE) return { errorCode, apiKeys: [] };
-    return { errorCode, apiKeys: apiKeysOf(served()), ...featuresFor(deps, version), hasSafeShareDefaults: true };
+    const response = {
+      errorCode,
+      apiKeys: apiKeysOf(served()),
+      ...featuresFor(deps, version),
+      hasSafeShareDefaults: true,
+    };
+    return mapAwaitable(delayHandshake(deps, request.clientSoftwareName), () => response);
   });
 }
 

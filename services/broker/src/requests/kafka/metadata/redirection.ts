@@ -1,5 +1,6 @@
 import { type apis, errorCodes, type RequestOf, type ResponseOf, zeroUuid } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
+import { sleep } from '@naru/runtime';
 import { IsolatedError } from '../../response-source.ts';
 import { type KafkaCaller, lastResponse } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
@@ -11,9 +12,9 @@ type Response = ResponseOf<typeof apis.metadata>;
 const kafkaJs = { apiVersions: 2, metadata: 6 } as const;
 
 /**
- * The response of an isolated broker to Metadata. It names only the other brokers, gives each topic a retriable error
- * and closes the connection, so that a client with a single bootstrap server moves on too. A request for all topics
- * has no place for an error, and only closes the connection.
+ * The response of an isolated broker to Metadata. It names only the other brokers and gives each topic a retriable
+ * error, so that a client with a single bootstrap server moves on too. A client that asks again loses its connection.
+ * So does a request for all topics, which has no place for an error.
  */
 export function redirection(
   deps: KafkaDependencies,
@@ -36,5 +37,21 @@ export function redirection(
   if (isAll || topics.some(({ name, topicId }) => name === null || topicId !== zeroUuid)) throw error;
   const errorCode = errorCodes.LEADER_NOT_AVAILABLE;
   const refused = topics.map(({ name }) => ({ errorCode, name, topicId: zeroUuid, partitions: [] }));
-  return lastResponse({ ...response, topics: refused }, error.message);
+  const redirected = { ...response, topics: refused };
+  // librdkafka would notice the closed connection before it reads the brokers, and report that all of them are down.
+  return caller.handshakeVersion === undefined ? lastResponse(redirected, error.message) : redirected;
+}
+
+const librdkafka = /rdkafka|^confluent-kafka/;
+const handshakeDelayMs = 2_500;
+
+/**
+ * librdkafka repeats an application's Metadata request at the broker to which it has connected first, but tries another
+ * bootstrap server each second until then. An isolated broker therefore lets the others win.
+ */
+export function delayHandshake(deps: KafkaDependencies, softwareName: string): Promise<void> | undefined {
+  if (!librdkafka.test(softwareName) || !deps.leaders.mayMissElections) return undefined;
+  return Promise.resolve(deps.currency.check()).then((currency) =>
+    currency === 'isolated' ? sleep(deps.logs.runtime.timers, handshakeDelayMs) : undefined,
+  );
 }
