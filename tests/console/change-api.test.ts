@@ -75,7 +75,10 @@ test('a deletion needs the typed name, and spares a new topic of that name', asy
 
 test('records that are written after the preview are not deleted', async () => {
   const topic = await create('trimmed', 3);
+  await api.change('reset-offsets', { group: 'slow', topic, to: { offset: 1 } });
   const preview = await api.preview('delete-records', { topic, before: 'latest' });
+  expect(preview.summary).toBe('Delete up to 3 records of trimmed.');
+  expect(preview.warnings).toContain('The group slow will lose up to 2 unread records of trimmed.');
   await write(topic, 2);
   await api.apply(preview);
   expect(await api.get('topics/trimmed/extents')).toMatchObject([{ firstOffset: 3, endOffset: 5 }]);
@@ -91,6 +94,15 @@ test('offsets are reset, and groups are deleted', async () => {
   expect(await api.get('group?id=g')).toMatchObject({ lag: 1 });
   await api.change('delete-group', { group: 'g' });
   await expect(api.preview('delete-group', { group: 'g' })).rejects.toThrow('404');
+});
+
+test('the preview refuses a rule that can never match', async () => {
+  const acl = { principal: 'User:reader', host: '*', permission: 'deny', operation: 'read' } as const;
+  const acls = [{ ...acl, resourceType: 'topic', resourceName: 'base*', patternType: 'literal' }] as const;
+  await expect(api.preview('create-acls', { acls })).rejects.toThrow('400 No topic can have');
+  await expect(api.preview('set-user', { user: 'User:bob', password: 'x' })).rejects.toThrow('400 No user can have');
+  const quota = { entity: { user: 'reader ' }, limits: { producer_byte_rate: 1_000 } };
+  await expect(api.preview('set-quota', quota)).rejects.toThrow('No user can have');
 });
 
 test('quotas are set and removed', async () => {

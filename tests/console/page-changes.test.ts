@@ -140,7 +140,7 @@ describe.skipIf(chromium === undefined)('changes in Chromium', () => {
   test('an ACL gives a user a change, and its deletion rejects a preview that is already open', async () => {
     await create('shared', 1);
     await admin.visit('/acls?search=sha');
-    const acl: Fields = { Principal: 'reader', 'Resource name': 'sha', Match: ['prefixed'], delete: true };
+    const acl: Fields = { Principal: 'reader ', 'Resource name': 'sha ', Match: ['prefixed'], delete: true };
     await change(admin, 'Add ACLs', acl);
     await admin.see('User:readerallowdeletetopic sha prefix');
     await reader.visit('/topics/shared');
@@ -159,7 +159,7 @@ describe.skipIf(chromium === undefined)('changes in Chromium', () => {
     await preview(admin, 'Create user', { Name: markup, ...twice('first-secret'), Password: 'mistyped' });
     await admin.see('The passwords differ', 'dialog');
     await admin.button('Cancel').click();
-    await change(admin, 'Create user', { Name: markup, ...twice('first-secret') });
+    await change(admin, 'Create user', { Name: `User:${markup} `, ...twice('first-secret') });
     await change(admin, `Change password of ${markup}`, twice('second-secret'), markup);
     await vi.waitFor(() => cluster.api().signIn({ user: markup, password: 'second-secret' }), patience);
     await change(admin, `Delete ${markup}`, undefined, markup);
@@ -169,7 +169,11 @@ describe.skipIf(chromium === undefined)('changes in Chromium', () => {
   test('a quota is added, edited and removed', async () => {
     const name = `User ${markup}, Client id (default)`;
     await admin.visit('/quotas');
-    await change(admin, 'Add quota', { 'Applies to': ['a client id of a user'], User: markup, Produce: '2000000' });
+    await change(admin, 'Add quota', {
+      'Applies to': ['a client id of a user'],
+      User: ` User:${markup}`,
+      Produce: '2000000',
+    });
     await admin.see(`${name}2.0 MB/s`);
     await change(admin, `Edit quota: ${name}`, { Produce: '', Consume: '5000' });
     await admin.see(`${name}5.0 kB/s`);
