@@ -40,6 +40,7 @@ afterAll(() => cluster?.[Symbol.asyncDispose]());
 test('a preview changes nothing, and can be applied once', async () => {
   const preview = await api.preview('create-topic', {
     name: 'new',
+    replicationFactor: 1,
     partitions: 2,
     settings: { 'retention.ms': '900000' },
   });
