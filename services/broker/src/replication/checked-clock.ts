@@ -15,6 +15,8 @@ export class CheckedClock implements Clock {
   readonly host: Clock;
   /** Called when the clock is read while it needs a comparison. */
   onDoubt = (): void => {};
+  /** The most by which the clock of the host may have been behind in a comparison, and so has misdated its files. */
+  behindMsMax = 0;
   #offsets: TimeBounds | undefined;
   #comparedOffsetMs = 0;
   /** The result of the last comparison that left no doubt. */
@@ -90,6 +92,7 @@ export class CheckedClock implements Clock {
     if (offsets === undefined) return;
     this.#comparedOffsetMs = ownMs;
     this.#offsets = offsets;
+    if (offsets.latestMs - ownMs >= skewMsMax) this.behindMsMax = Math.max(this.behindMsMax, offsets.latestMs - ownMs);
     const isNoise = Math.abs(offsets.earliestMs - (this.#certainOffsetMs ?? Number.POSITIVE_INFINITY)) < noiseMsMax;
     if (!isNoise && offsets.latestMs - offsets.earliestMs < skewMsMax) this.#certainOffsetMs = offsets.earliestMs;
   }

@@ -167,7 +167,7 @@ export class Expiry {
     const { brokers } = image();
     const others = this.#context.partitionOf(log)?.replicas.filter((id) => id !== brokerId);
     if (others === undefined) return 0;
-    if (others.length === 0) return log.logEndOffset;
+    if (others.length === 0) return this.#onlyReplicaEnd(log, nowMs, retentionMs);
     const elsewhere = others.filter((id) => hostsOf(brokers).get(id) !== hostsOf(brokers).get(brokerId));
     const asked = elsewhere.length > 0 && !this.#options.witnesses.isOneHost ? elsewhere : others;
     const request = { topicId: log.topicId, partition: log.partition, nowMs: Math.floor(nowMs), retentionMs };
@@ -177,6 +177,14 @@ export class Expiry {
       .filter((id) => supports(brokers.get(id)?.features, 'file_ages'))
       .map((id) => peers.call(id, peerMethods.describeExpired, request, witnessTimeoutMs).catch(() => undefined));
     return Math.max(recordedEnd, ...(await Promise.all(ends)).map((response) => response?.endOffset ?? 0));
+  }
+
+  /** Nobody can confirm the age of these files, so they count as younger by the largest known error of their clock. */
+  async #onlyReplicaEnd(log: PartitionLog, nowMs: number, retentionMs: number): Promise<number> {
+    const { behindMsMax } = this.#options.witnesses.clock;
+    if (behindMsMax === 0) return log.logEndOffset;
+    const config = { ...log.config, 'retention.ms': retentionMs };
+    return log.lifecycle.expiredEnd(nowMs - behindMsMax, log.logEndOffset, config);
   }
 
   /** Ends the wait for a witness: the records that this process has itself seen for the whole retention time. */
