@@ -183,7 +183,8 @@ test.each(elsewhere)('%s is in the audit log', (action, request, response, chang
   const declared = clientApis.find(({ method }) => method.path === methods[action].path) as ClientApi;
   const api = defineApi(declared.method, { ...declared, handle: () => response });
   const caller = new ClientSession('10.0.0.1', 'CLIENTS', 'User:alice');
-  api.call({ audit, authorizer: everythingAllowed } as RequestDependencies, request, caller);
+  const currency = { check: () => 'current' };
+  api.call({ audit, authorizer: everythingAllowed, currency } as RequestDependencies, request, caller);
   expect(lines).toEqual([[caller, action, change]]);
 });
 

@@ -97,8 +97,9 @@ describe('a change of ACLs', () => {
     const { sim } = cluster;
     for (const id of cluster.coordinatorIds) sim.network.cut('b3', `c${id}`);
     await sim.complete(create(1, acl('alice')));
-    expect(await sim.complete(remove(3, {}))).toMatchObject({ errorCode: errorCodes.REQUEST_TIMED_OUT, acls: [] });
+    await expect(sim.complete(remove(3, {}))).rejects.toThrow('broker 3 may have missed changes');
     sim.network.healAll();
+    await sim.runFor(3_000);
     expect(await sim.complete(remove(3, {}))).toEqual({ ...ok, acls: [acl('alice')] });
   });
 
