@@ -28,7 +28,7 @@ const unlessStrict: Skips = {
   'earlier releases come from the history of the repository':
     / > tests\/(compatibility\/|processes\/(rolling-upgrade|shared-hosts|foreign-files))/,
   'faults need the permission to mount and to create namespaces':
-    /^(\w+-)?chaos > | > tests\/(chaos\/|processes\/(developer-machine|handover|resource-limits|waiting))/,
+    /^(\w+-)?chaos > | > tests\/(chaos\/|processes\/(developer-machine|handover|resource-limits|second-host|waiting))/,
   'a container may not create control groups': /\/(memory-limits\S+ > |interrupted-runs\S+ > namespaces)/,
   'a container may lack IPv6': /\/bind\.test\.ts > with IPv6/,
   'a sandbox may lack /dev/full': /\/(log-output|disk)\.system\.test\.ts > .*(full|space)/,

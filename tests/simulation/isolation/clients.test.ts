@@ -66,9 +66,10 @@ describe('with an isolated broker', () => {
       expect(await stage.run(stage.admin.listGroupOffsets('old'))).toMatchObject([{ partition: 0 }]);
     });
 
-    test.skipIf(options.protocol === 'kafka')('the waiting scheduled record is listed', async () => {
-      expect(await stage.run(client().admin().listScheduled(topic))).toMatchObject([{ id: 'waiting' }]);
-    });
+    if (options.protocol !== 'kafka')
+      test('the waiting scheduled record is listed', async () => {
+        expect(await stage.run(client().admin().listScheduled(topic))).toMatchObject([{ id: 'waiting' }]);
+      });
 
     test('a new topic is read', async () => {
       expect(await stage.run(firstValue(client(), 'new'))).toBe('first');

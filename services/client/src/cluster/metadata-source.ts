@@ -39,7 +39,10 @@ export class MetadataSource {
   fetch(request: broker.MetadataRequest, deadlineMs?: number, isForRouting = false): Promise<Response> {
     const inspects = this.#onIsolation === 'inspect';
     const acceptsIsolated = inspects || (isForRouting && this.#onIsolation === 'read');
-    const early = Promise.withResolvers<Response>();
+    let resolveEarly: (response: Response) => void;
+    const early = new Promise<Response>((resolve) => {
+      resolveEarly = resolve;
+    });
     let lastResort: Responded<Response> | undefined;
     let hasNewBrokers = false;
     let timer: Timer | undefined;
@@ -51,8 +54,8 @@ export class MetadataSource {
       const topics = response.topics.filter(({ errorCode }) => errorCode === 0 || inspects || !response.isIsolated);
       const used = { ...response, topics };
       lastResort = { response: used, address };
-      if (this.#context.nowMs() < this.#strandedUntilMs) early.resolve(used);
-      else if (inspects) timer ??= this.#context.runtime.timers.after(inspectionWaitMs, () => early.resolve(used));
+      if (this.#context.nowMs() < this.#strandedUntilMs) resolveEarly(used);
+      else if (inspects) timer ??= this.#context.runtime.timers.after(inspectionWaitMs, () => resolveEarly(used));
       return objection;
     };
     const ask = async (): Promise<Response> => {
@@ -73,6 +76,6 @@ export class MetadataSource {
         return lastResort.response;
       }
     };
-    return Promise.race([early.promise, ask()]).finally(() => timer?.cancel());
+    return Promise.race([early, ask()]).finally(() => timer?.cancel());
   }
 }

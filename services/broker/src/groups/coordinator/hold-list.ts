@@ -24,7 +24,7 @@ export class HoldList {
   add(groupId: string, { topics, members }: ShareGroupState, isAbandoned: boolean): void {
     const { id, name, partitions } = this.#topic;
     const progress = topics.get(id);
-    if (progress === undefined && !members.values().some((one) => one.subscribedTopicNames.includes(name))) return;
+    if (progress === undefined && ![...members.values()].some((one) => one.subscribedTopicNames.includes(name))) return;
     for (const [partition, { state }] of partitions.entries()) {
       const [stored, start] = [progress?.get(partition), logStartOf(state).retained];
       // A partition that the group has not opened yet, such as a new one, may be delivered from its start.
