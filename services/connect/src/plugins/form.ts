@@ -26,6 +26,12 @@ interface Field {
   readonly errors: string[];
 }
 
+/**
+ * Values that stored connectors may have although their setting does not offer them, and what they stand for. A deleted
+ * setting needs no entry, because unknown settings are only logged.
+ */
+const formerValues: ReadonlyMap<string, string> = new Map([['lossy.conversions=warn', 'fail']]);
+
 /** Returns the properties that start with the prefix, without it. */
 export function withoutPrefix(properties: Properties, prefix: string): Properties {
   const entries = Object.entries(properties).filter(([key]) => key.startsWith(prefix));
@@ -69,6 +75,10 @@ export class Form {
     }
     const values = Object.entries(definition.config).map(([key, setting]) => {
       Object.assign(this.#field(prefix + key), { setting, group });
+      const given = String(properties[key]).trim();
+      const successor = formerValues.get(`${key}=${given}`);
+      if (successor && setting.type === 'string' && setting.oneOf?.includes(given) === false)
+        properties[key] = successor;
       return [key, this.#parse(prefix + key, setting, Object.hasOwn(properties, key) ? properties[key] : undefined)];
     });
     const config = Object.fromEntries(values) as PluginConfig<S>;

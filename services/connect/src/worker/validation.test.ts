@@ -16,9 +16,11 @@ const Target = sink({
     hosts: { type: 'list', required: true },
     'batch.size': { type: 'int', default: 1, min: 1 },
     pin: { type: 'int', isSecret: true },
+    'lossy.conversions': { type: 'string', oneOf: ['fail', 'allow'] },
   },
   unsupported: { 'kerberos.': 'use a pin' },
   tasks: ({ hosts }) => hosts.map((host) => ({ hosts: [host] })),
+  leftBehind: (config) => config['lossy.conversions'],
   start: () => ({ put() {} }),
 });
 const valid = { name: 'a', 'connector.class': 'Target', topics: 't', hosts: 'h' };
@@ -59,6 +61,14 @@ it('reports all errors of a configuration at once, by field', async () => {
   expect(await errorsOf(config)).toEqual(
     Object.fromEntries(entries.map(([key, [, message]]) => [key, expect.stringContaining(message)])),
   );
+});
+
+it('loads a stored connector that has deleted settings and values', async () => {
+  const deleted = { 'auto.repair': 'false', 'flush.keeps.records': 'true', 'snapshot.on.schema.change': 'true' };
+  const stored = { ...valid, ...deleted, 'lossy.conversions': 'warn', 'value.converter.lossy.conversions': 'warn' };
+  expect(await errorsOf(stored)).toEqual({});
+  expect(await test.worker.describe(stored)).toMatchObject({ leftBehind: 'fail' });
+  expect(Object.keys(await errorsOf({ ...valid, 'lossy.conversions': 'tell' }))).toEqual(['lossy.conversions']);
 });
 
 it('refuses what a source cannot provide', async () => {
