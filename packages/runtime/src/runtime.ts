@@ -7,6 +7,8 @@ import type { Random } from './random.ts';
 import type { StoreFactory } from './store.ts';
 import type { Workers } from './workers/task.ts';
 
+type Pbkdf2 = (password: string, salt: Uint8Array, iterations: number, bytes: number, digest: string) => Uint8Array;
+
 /**
  * Everything that a node uses from its environment. It is passed to `createBroker(runtime, config)` and
  * `createCoordinator(runtime, config)`. `main.ts` passes the real runtime (`@naru/runtime/node`), and simulations pass
@@ -29,6 +31,8 @@ export interface Runtime extends ObjectStoreAccess {
   readonly machineId?: string | undefined;
   /** Read it with `workersOf`, which runs tasks on the event loop if it is absent. */
   readonly workers?: Workers;
+  /** Set by simulations, because Node's thread pool would return a hash at an arbitrary simulated time. */
+  readonly pbkdf2?: Pbkdf2 | undefined;
   /** Set by `withDescriptorBudget`. Without it, files and connections are not limited. */
   readonly descriptors?: DescriptorBudget;
   /** Set by simulations, so that short runs exceed the caches and pages whose sizes are not settings. */

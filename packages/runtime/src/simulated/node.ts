@@ -1,3 +1,4 @@
+import { pbkdf2Sync } from 'node:crypto';
 import { assert } from '../assert.ts';
 import { GuardedStore } from '../object-store/guarded-store.ts';
 import { parseStoreUrl } from '../object-store/location.ts';
@@ -177,6 +178,7 @@ export class SimulatedNode {
       stores: new ProcessStores(this.disk, process),
       ...this.#surroundings.network.networkOf(process, time),
       workers: simulatedWorkers(process, this.#random.fork(`workers-${this.#lives}`), this.workers),
+      pbkdf2: pbkdf2Sync,
       openObjectStore: (url) =>
         new GuardedStore(parseStoreUrl(url), this.#surroundings.bucket(url).backendOf(process), runtime.timers),
     };

@@ -22,7 +22,7 @@ export async function authenticationRules(context: BrokerContext): Promise<Reado
   const validators = await openTokenValidators(context);
   // Listeners serve requests only after the metadata has been loaded.
   const users = new ScramUsers(() => late.publisher?.image ?? emptyImage);
-  const checkScram = checkScramPasswords(users);
+  const checkScram = checkScramPasswords(users, runtime);
   const mechanismOf = (name: SaslMechanism, listener: string, checkPlain: PasswordCheck): Mechanism => {
     if (name === 'PLAIN') return () => new PlainExchange(checkPlain);
     if (name !== 'OAUTHBEARER') return () => new ScramExchange(name, users, runtime.random);
@@ -40,7 +40,7 @@ export async function authenticationRules(context: BrokerContext): Promise<Reado
       if (isScramMechanism(mechanism)) return !credentials?.has(mechanism);
       return mechanism === 'PLAIN' && plainPasswords === undefined && !credentials?.size;
     };
-    return { ...limits, mechanisms: new Map(named), isDeleted };
+    return { ...limits, mechanisms: new Map(named), isDeleted, pbkdf2: runtime.pbkdf2 };
   };
   return new Map(Array.from(config.logins, ([listener, login]) => [listener, rulesOf(listener, login)]));
 }

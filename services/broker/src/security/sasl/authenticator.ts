@@ -1,4 +1,4 @@
-import { assert, type Clock, sleep, type Timers } from '@naru/runtime';
+import { assert, type Clock, type Runtime, sleep, type Timers } from '@naru/runtime';
 import { type Principal, userPrincipal } from '../principal.ts';
 import { type Exchange, type Mechanism, type Refusal, refused, type Step } from './exchange.ts';
 import { checkReauthentication, type SaslSession, sessionLifetimeMs } from './reauthentication.ts';
@@ -12,7 +12,7 @@ const backlogMs = 1_000;
 const overdueMsMax = 30_000;
 
 /** The SASL settings of one listener. */
-export interface AuthenticationRules {
+export interface AuthenticationRules extends Pick<Runtime, 'pbkdf2'> {
   /** By name, in the order in which the mechanisms are advertised to clients. */
   readonly mechanisms: ReadonlyMap<string, Mechanism>;
   /** Whether the cluster lacks the credential with which the user has authenticated. */

@@ -29,8 +29,9 @@ export type SignIn = (
 type Publisher = { readonly image: MetadataImage };
 
 /** Checks credentials that have arrived over HTTP with the mechanisms of a listener. */
-export function credentialCheck(publisher: Publisher, { mechanisms }: AuthenticationRules): CredentialCheck {
-  const checkPassword = passwordCheck(publisher, mechanisms);
+export function credentialCheck(publisher: Publisher, rules: AuthenticationRules): CredentialCheck {
+  const { mechanisms } = rules;
+  const checkPassword = passwordCheck(publisher, rules);
   return async (credentials) => {
     if ('user' in credentials) return checkPassword(credentials.user, credentials.password);
     const step = await mechanisms.get('OAUTHBEARER')?.().respond(formatBearer(credentials.token, {}));
@@ -39,9 +40,11 @@ export function credentialCheck(publisher: Publisher, { mechanisms }: Authentica
   };
 }
 
-function passwordCheck(publisher: Publisher, mechanisms: AuthenticationRules['mechanisms']) {
+function passwordCheck(publisher: Publisher, { mechanisms, pbkdf2 }: AuthenticationRules) {
   const users = new ScramUsers(() => publisher.image);
-  const checks = [...mechanisms.keys()].filter(isScramMechanism).map((name) => checkScramPasswords(users, name));
+  const checks = [...mechanisms.keys()]
+    .filter(isScramMechanism)
+    .map((mechanism) => checkScramPasswords(users, { mechanism, pbkdf2 }));
   const plain = mechanisms.get('PLAIN');
   if (plain !== undefined) {
     checks.push(async (user, password) => {

@@ -1,10 +1,10 @@
 import { createHmac, pbkdf2, randomBytes, timingSafeEqual } from 'node:crypto';
 import { promisify } from 'node:util';
 import { type ScramMechanism, sameBytes, scramKeys, scramMechanismNames, scramMechanisms } from '@naru/kafka-protocol';
+import type { Runtime } from '@naru/runtime';
 import type { PasswordCheck } from './plain-exchange.ts';
 import type { ScramUsers } from './scram-users.ts';
 
-const hashPassword = promisify(pbkdf2);
 /**
  * The maximum number of passwords that wait to be hashed. At one millisecond each, the last password waits for about a
  * second.
@@ -24,30 +24,28 @@ export function checkListedPasswords(passwords: ReadonlyMap<string, string>): Pa
  * Checks passwords against the users' SCRAM credentials. Passwords are hashed one at a time, because hashing takes
  * milliseconds on a thread that disk I/O also needs.
  */
-export function checkScramPasswords(users: ScramUsers, mechanism?: ScramMechanism): PasswordCheck {
+export function checkScramPasswords(
+  users: ScramUsers,
+  { mechanism, pbkdf2: ofRuntime }: Pick<Runtime, 'pbkdf2'> & { readonly mechanism?: ScramMechanism } = {},
+): PasswordCheck {
+  const hashPassword = ofRuntime ?? promisify(pbkdf2);
+  const isValid = async (user: string, password: string, name = mechanismOf(users, user)): Promise<boolean> => {
+    const { credential, isUser } = users.find(name, user);
+    const { keyBytes, digest } = scramMechanisms[name];
+    const salted = await hashPassword(password, credential.salt, credential.iterations, keyBytes, digest);
+    return sameBytes(scramKeys(name, salted).storedKey, credential.storedKey) && isUser;
+  };
   let last: Promise<unknown> = Promise.resolve();
   let waitingCount = 0;
   return async (user, password) => {
     if (waitingCount >= waitingMax) return false;
     waitingCount++;
-    const result = last.then(() => isScramPassword(users, user, password, mechanism));
+    const result = last.then(() => isValid(user, password, mechanism));
     last = result.catch(() => {});
     return result.finally(() => {
       waitingCount--;
     });
   };
-}
-
-async function isScramPassword(
-  users: ScramUsers,
-  user: string,
-  password: string,
-  mechanism: ScramMechanism = mechanismOf(users, user),
-): Promise<boolean> {
-  const { credential, isUser } = users.find(mechanism, user);
-  const { keyBytes, digest } = scramMechanisms[mechanism];
-  const salted = await hashPassword(password, credential.salt, credential.iterations, keyBytes, digest);
-  return sameBytes(scramKeys(mechanism, salted).storedKey, credential.storedKey) && isUser;
 }
 
 /** The first mechanism for which the user has a credential. */
