@@ -15,21 +15,38 @@ export interface TestDatabase extends AsyncDisposable {
   query<Row = Record<string, unknown>>(sql: string): Promise<Row[]>;
 }
 
-async function startMysql(isMariaDb: boolean): Promise<TestDatabase> {
+export interface Session extends AsyncDisposable {
+  /** Runs statements, and returns the rows of the last. */
+  query<Row = Record<string, unknown>>(sql: string): Promise<Row[]>;
+}
+
+export interface MysqlServer extends TestDatabase {
+  /** Opens a session as root, in the server's time zone. */
+  session(): Promise<Session>;
+}
+
+export async function startMysql(isMariaDb: boolean): Promise<MysqlServer> {
   // Debian's mysqld is MariaDB.
   const program = isMariaDb
     ? await obtainProgram('mariadbd', { debian: 'mariadb-server' })
     : join(await condaPrograms('mysql-9', ['mysql-server=9']), 'mysqld');
   const server = new ServerProcess(isMariaDb ? 'mariadb' : 'mysql', { isUnprivileged: true });
   const port = await freePort();
+  const session = async (): Promise<Session> => {
+    const connection = await mysql.createConnection({
+      host: '127.0.0.1',
+      port,
+      user: 'root',
+      multipleStatements: true,
+    });
+    return {
+      query: async <Row>(sql: string) => ((await connection.query(`USE test; ${sql}`))[0] as Row[][]).at(-1)!,
+      [Symbol.asyncDispose]: () => connection.end(),
+    };
+  };
   const query = async <Row>(sql: string): Promise<Row[]> => {
-    const session = await mysql.createConnection({ host: '127.0.0.1', port, user: 'root', multipleStatements: true });
-    try {
-      const start = "SET sql_mode = 'ANSI_QUOTES', time_zone = '+00:00'; USE test";
-      return ((await session.query(`${start}; ${sql}`))[0] as Row[][]).at(-1)!;
-    } finally {
-      await session.end();
-    }
+    await using one = await session();
+    return await one.query<Row>(`SET sql_mode = 'ANSI_QUOTES', time_zone = '+00:00'; ${sql}`);
   };
   try {
     const common = ['--no-defaults', `--datadir=${server.directory}/data`, `--tmpdir=${server.directory}`];
@@ -54,6 +71,8 @@ async function startMysql(isMariaDb: boolean): Promise<TestDatabase> {
     const isReady = async (): Promise<boolean> => (await query('SELECT 1')).length === 1;
     await server.start({ command: [program, ...common, ...storage, ...network, ...lax], isReady });
     await query("CREATE USER naru@localhost IDENTIFIED BY 'pass-of-naru'; GRANT ALL ON test.* TO naru@localhost");
+    // Polling needs to see the open transactions.
+    await query('GRANT PROCESS ON *.* TO naru@localhost');
   } catch (error) {
     await server[Symbol.asyncDispose]();
     throw error;
@@ -61,7 +80,7 @@ async function startMysql(isMariaDb: boolean): Promise<TestDatabase> {
   // Without TLS, MySQL's first login needs the public key of the server.
   const options = isMariaDb ? '' : '&useSSL=false&allowPublicKeyRetrieval=true';
   const url = `jdbc:mysql://127.0.0.1:${port}/test?user=naru&password=pass-of-naru${options}`;
-  return Object.assign(server, { query, sqlSettings: { 'connection.url': url } });
+  return Object.assign(server, { query, session, sqlSettings: { 'connection.url': url } });
 }
 
 async function startSqlite(): Promise<TestDatabase> {
