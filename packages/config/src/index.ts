@@ -5,6 +5,7 @@ export * from './config-providers.ts';
 export * from './definition.ts';
 export * from './jaas-file.ts';
 export * from './java-options.ts';
+export * from './json-text.ts';
 export * from './librdkafka-names.ts';
 export * from './node-principals.ts';
 export * from './open-ports.ts';

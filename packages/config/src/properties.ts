@@ -13,13 +13,20 @@ export interface Properties {
   readonly remarks: readonly string[];
 }
 
+/** What a strict reading must know about the settings. */
+export interface StrictReading {
+  /** In a list, every `#` that begins a word is a comment. In free text, such as a password or a query, none is. */
+  kindOf(key: string): 'list' | 'free text' | 'other';
+}
+
 /**
  * Reads a `.properties` file as `java.util.Properties` does: `key=value`, `key: value` or `key value`, `#` and `!`
  * comments, a backslash at the end of a line joins it with the next, `\\`, `\n`, `\t`, `\:`, `\=`, `\uXXXX`. Trailing
  * blanks belong to the value. If a key occurs twice, the last entry is used. Bytes may be UTF-8, UTF-16 or else
  * ISO-8859-1, Java's encoding of these files. Throws one `ConfigError` for the lines that cannot be read.
+ * With `strict`, so are those that Java reads differently from what their author probably meant.
  */
-export function readProperties(source: string | Uint8Array): Properties {
+export function readProperties(source: string | Uint8Array, strict?: StrictReading): Properties {
   const unicode = typeof source === 'string' ? source : decodeUnicode(source);
   const text = (unicode ?? decodeLatin1(source as Uint8Array)).replace(/^\uFEFF/, '');
   if (text.includes('\0')) {
@@ -37,9 +44,14 @@ export function readProperties(source: string | Uint8Array): Properties {
     const entry = problems.attempt(() => entryOf(content, line));
     if (entry === undefined) continue;
     const { key, value } = entry;
+    const refuse = (message: string): void => problems.add([new ConfigError(key, message)]);
     if (key in values && values[key] !== value) {
-      remarks.push(`'${key}' has different values on lines ${lines.get(key)} and ${line}: the last one is used`);
+      const conflict = `'${key}' has different values on lines ${lines.get(key)} and ${line}`;
+      if (strict) refuse(`${conflict}: keep one, or join them`);
+      else remarks.push(`${conflict}: the last one is used`);
     }
+    const mistake = strict && mistakeIn({ line, content }, key, strict, unicode === undefined);
+    if (mistake !== undefined) refuse(mistake);
     if (unicode === undefined && /[^\0-\x7f]/.test(key + value)) {
       remarks.push(
         `line ${line} of '${key}' is not in UTF-8 and was read as ISO-8859-1, as Java does: save the file as UTF-8`,
@@ -79,6 +91,21 @@ function remarksOnBackslashes(key: string, content: string, line: number): reado
     return [`'${key}' on line ${line} is not continued, because blanks follow the backslash: remove them`];
   }
   return [];
+}
+
+function mistakeIn(entry: LogicalLine, key: string, strict: StrictReading, isLatin1: boolean): string | undefined {
+  const { line, content } = entry;
+  const [place, kind] = [`line ${line} of '${key}'`, strict.kindOf(key)];
+  const single = content.replaceAll('\\\\', '/');
+  // Such a line may be the rest of a password, so it is not quoted.
+  if (!/[=:]|\s\S/.test(content)) return `line ${line} has no '=': to continue a line, end it with a backslash`;
+  if (isLatin1 && /[\x80-\x9f]|[\xc2-\xf4][\xa0-\xbf]/.test(content))
+    return `${place} is in a file that is neither UTF-8 nor ISO-8859-1: save the file as UTF-8`;
+  if (/\\[^tnrfu:=#!"' \t]|[=:]\s*([A-Za-z]\\?:|\.{1,2})\\[tnrf]/.test(single))
+    return `${place} has a backslash that escapes nothing: write a backslash as '\\\\'`;
+  if (kind !== 'free text' && (kind === 'list' ? /[\s,=](#|\/\/\s)/ : /\s#/).test(single))
+    return `${place} has a comment, which would be part of the value: move it above the setting, or write '\\#'`;
+  return remarksOnBackslashes(key, content, line)[0];
 }
 
 interface LogicalLine {

@@ -1,6 +1,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { Server as TlsServer } from 'node:tls';
+import { parseJsonText } from '@naru/config';
 import type { Address } from '@naru/runtime';
 import { bind, unbind } from '@naru/runtime/node';
 import { HttpError } from './http-error.ts';
@@ -107,11 +108,9 @@ export async function readJson(request: Pick<HttpRequest, 'headers' | 'bytes'>):
     throw new HttpError(415, 'the body must be JSON, with content-type: application/json');
   const bytes = await request.bytes();
   try {
-    return JSON.parse(new TextDecoder().decode(bytes));
+    return parseJsonText(bytes, 'the body');
   } catch (error) {
-    // The message may quote the body, which may contain passwords.
-    const reason = (error as Error).message.replace(/, (\.{3})?".*/s, '');
-    throw new HttpError(400, `the body is not valid JSON: ${reason}`);
+    throw new HttpError(400, (error as Error).message);
   }
 }
 

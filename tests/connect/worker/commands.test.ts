@@ -69,12 +69,21 @@ it('reports the problems of all connector files before it waits for brokers', sl
   writeWorkerFile(`127.0.0.1:${await freePort()}`, await freePort());
   write('a.json', '{"password": hunter2}');
   write('b.properties', 'name=b\nconnector.class=FileStreamSource\ntasks.max=0\n');
-  const files = ['worker.properties', 'a.json', 'b.properties', 'c.properties'];
+  const sink = 'connector.class=FileStreamSink\n';
+  write('d.properties', `name=d\n${sink}topics=a #b\ntopics=c\ntopics.regex=shop\\.t\n`);
+  write('e.json', '{"name": "e",\n"topics": "a",\n"topics": "b"}');
+  write('f.json', '{"name": "f", "config": {}, "field.exclude.list": "ssn"}');
+  const files = ['worker.properties', 'a.json', 'b.properties', 'c.properties', 'd.properties', 'e.json', 'f.json'];
   const { status, stderr } = await runTool('connect-standalone.sh', files, { cwd });
   expect(status).toBe(1);
   for (const line of [/a\.json: .*not valid JSON/, /b\.prop.*'tasks\.max'/, /b\.prop.*"topic"/, /c\.properties/]) {
     expect(stderr).toMatch(line);
   }
+  for (const line of [/d\.prop.*line 3 .*comment/, /d\.prop.*lines 3 and 4/, /d\.prop.*line 5 .*backslash/]) {
+    expect(stderr).toMatch(line);
+  }
+  expect(stderr).toMatch(/e\.json: 'topics' has different values on lines 2 and 3/);
+  expect(stderr).toMatch(/f\.json: 'field.exclude.list' would be ignored/);
   expect(stderr).not.toContain('hunter2');
 });
 

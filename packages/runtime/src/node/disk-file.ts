@@ -54,8 +54,8 @@ export class NodeDiskFile implements DiskFile {
   constructor(path: string, descriptor: number) {
     this.path = path;
     this.#descriptor = descriptor;
-    const { size, dev, ino } = fstatSync(descriptor);
-    this.#size = size;
+    const { size, dev, ino } = fstatSync(descriptor, { bigint: true });
+    this.#size = Number(size);
     this.identity = `${dev}:${ino}`;
   }
 

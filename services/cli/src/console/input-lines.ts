@@ -1,9 +1,7 @@
 import type { Readable } from 'node:stream';
 import { TextDecoder } from 'node:util';
+import { byteOrderMarkOf } from '@naru/config';
 import { CommandError } from '../command.ts';
-
-const utf8Mark = Buffer.from('\ufeff');
-const utf16Marks: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
 
 /**
  * Splits the input into lines like Java's readers: at LF, CR and CRLF only, so that U+2028 in a JSON document does not
@@ -49,9 +47,9 @@ async function* withoutMark(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer
     if (head !== undefined) {
       chunk = head = Buffer.concat([head, chunk]);
       if (/^(|ef|efbb|ff|fe)$/.test(head.toString('hex', 0, 3))) continue;
-      const utf16 = utf16Marks[head.toString('hex', 0, 2)];
-      if (utf16 !== undefined) decoder = new TextDecoder(utf16, { fatal: true });
-      else if (utf8Mark.equals(head.subarray(0, 3))) chunk = head.subarray(3);
+      const mark = byteOrderMarkOf(head);
+      if (mark?.encoding === 'UTF-8') chunk = head.subarray(mark.length);
+      else if (mark !== undefined) decoder = new TextDecoder(mark.encoding, { fatal: true });
       head = undefined;
     }
     yield decoder === undefined ? chunk : Buffer.from(decoder.decode(chunk, { stream: true }));

@@ -1,10 +1,20 @@
 import { isDeepStrictEqual } from 'node:util';
-import { ConfigError, decodeUnicode, joinProblems, parseProperties } from '@naru/config';
+import {
+  ConfigError,
+  decodeLatin1,
+  decodeUnicode,
+  joinProblems,
+  parseJsonText,
+  parseProperties,
+  readProperties,
+} from '@naru/config';
 import type { Disk } from '@naru/runtime';
 import { checkConnector, type NewConnector, newConnectorIn } from '../rest/bodies.ts';
 import { type ConfigState, configEntries } from '../storage/config-state.ts';
-import type { Entry } from '../storage/state-log.ts';
+import { type Entry, isObject } from '../storage/state-log.ts';
 import type { Worker } from '../worker/worker.ts';
+
+const freeText = /query|statement|password|secret|jaas|(\.value|replacement)$/;
 
 /** Reads the connectors of the command line. Throws one `ConfigError` for the problems of all files. */
 export async function readConnectorFiles(
@@ -16,7 +26,7 @@ export async function readConnectorFiles(
   const problems: ConfigError[] = [];
   for (const path of paths) {
     try {
-      const connector = newConnectorIn(bodyOf(path, await disk.readFile(path)));
+      const connector = newConnectorIn(await bodyOf(path, await disk.readFile(path), worker));
       await checkConnector(worker, connector.properties);
       if (connectors.has(connector.name)) throw new Error(`another file also has the name '${connector.name}'`);
       connectors.set(connector.name, connector);
@@ -41,14 +51,19 @@ export function entriesOf(connectors: readonly NewConnector[], config: ConfigSta
 }
 
 /** As in Kafka, a file has properties, a JSON object of settings, or the body of `POST /connectors`. */
-function bodyOf(path: string, bytes: Uint8Array): unknown {
-  const text = decodeUnicode(bytes)?.trim() ?? '';
-  if (!text.startsWith('{') && !path.endsWith('.json')) return { config: parseProperties(bytes) };
-  try {
-    const json = JSON.parse(text);
-    return typeof json?.config === 'object' ? json : { config: json };
-  } catch (error) {
-    // The rest of the message quotes the file, which may contain passwords.
-    throw new Error(`the file is not valid JSON${/ at position .*$/.exec((error as Error).message)?.[0] ?? ''}`);
+async function bodyOf(path: string, bytes: Uint8Array, worker: Worker): Promise<unknown> {
+  if (path.endsWith('.json') || (decodeUnicode(bytes) ?? decodeLatin1(bytes)).trimStart().startsWith('{')) {
+    const json = parseJsonText(bytes, 'the file');
+    if (!isObject(json) || typeof json.config !== 'object') return { config: json };
+    const outside = Object.keys(json).find((key) => /\.|^(topics?|transforms|predicates)$/.test(key));
+    if (outside !== undefined) throw new Error(`'${outside}' would be ignored: move it into "config"`);
+    return json;
   }
+  const { settings } = await worker.validate(parseProperties(bytes));
+  const kindOf = (key: string): 'list' | 'free text' | 'other' => {
+    const { setting } = settings.find(({ name }) => name === key) ?? {};
+    if (setting?.type === 'list' || key.endsWith('.list')) return 'list';
+    return setting?.isSecret || freeText.test(key) ? 'free text' : 'other';
+  };
+  return { config: readProperties(bytes, { kindOf }).values };
 }
