@@ -133,6 +133,16 @@ describe('with an isolated broker', () => {
   });
 });
 
+test.each([9_000, 120_000])('clients leave a broker whose peers a firewall has rejected for %i ms', async (waitMs) => {
+  stage = await IsolationStage.start(topic, 3);
+  const admins = (['naru', 'kafka'] as const).map((protocol) => stage.client('b1:9092', { protocol }).admin());
+  for (const admin of admins) await stage.run(retentionOf(admin));
+  await stage.cluster.sim.runFor(30_000);
+  await stage.isolate('reject', waitMs);
+  await stage.run(stage.admin.incrementalAlterConfigs([{ resource, set: { 'retention.ms': 1_234_567 } }]).orThrow());
+  for (const admin of admins) expect(await stage.run(retentionOf(admin))).toBe('1234567');
+});
+
 describe('without any coordinator', () => {
   const protocols = ['naru', 'kafka'] as const;
 

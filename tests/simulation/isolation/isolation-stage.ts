@@ -51,10 +51,10 @@ export class IsolationStage {
   }
 
   /** Drops all packets between host 1 and the other hosts, and waits until they have replaced its broker. */
-  async isolate(): Promise<void> {
+  async isolate(firewall: 'cut' | 'reject' = 'cut', waitMs = 9_000): Promise<void> {
     const { sim } = this.cluster;
-    for (const own of ['b1', 'c1']) for (const other of ['b2', 'b3', 'c2', 'c3']) sim.network.cut(own, other);
-    await sim.runFor(9_000);
+    for (const own of ['b1', 'c1']) for (const other of ['b2', 'b3', 'c2', 'c3']) sim.network[firewall](own, other);
+    await sim.runFor(waitMs);
   }
 
   run<Result>(work: Promise<Result>): Promise<Result> {

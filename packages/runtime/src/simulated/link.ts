@@ -30,6 +30,8 @@ export class Link {
   /** A larger write stalls its connection until the link is healed, as on a path with a wrong MTU. */
   packetBytesMax = Number.POSITIVE_INFINITY;
   bottleneck: Bottleneck | undefined;
+  /** A firewall refuses new connections. */
+  rejects = false;
 
   constructor(loop: EventLoop, random: SeededRandom, delay: Delay, receiver: EventOwner) {
     this.#loop = loop;
@@ -48,6 +50,7 @@ export class Link {
 
   heal(): void {
     this.#cut = false;
+    this.rejects = false;
     this.#clogEndsMs = 0;
     this.packetBytesMax = Number.POSITIVE_INFINITY;
     const stalled = this.#stalled;

@@ -86,6 +86,12 @@ export class SimulatedNetwork {
     for (const link of this.#linksBetween(a, b, direction)) link.cut();
   }
 
+  /** Like `cut`, but new connections are refused, as with the target REJECT of iptables. */
+  reject(a: string, b: string): void {
+    this.cut(a, b);
+    for (const link of this.#linksBetween(a, b)) link.rejects = true;
+  }
+
   /** Partitions a host from all others. */
   isolate(host: string): void {
     for (const other of this.#hosts.keys()) if (other !== host) this.cut(host, other);
@@ -300,6 +306,7 @@ export class SimulatedNetwork {
   #handshake(process: SimulatedProcess, target: Host, address: Address, answer: Answer): void {
     const there = this.#link(process.host, target.receiver.host);
     const back = this.#link(target.receiver.host, process.host);
+    if (there.rejects) return void process.after(0, answer.refused);
     const localPort = this.#freePort(this.#host(process.host));
     there.transmitHandshake(() => {
       if (!target.powered) return;

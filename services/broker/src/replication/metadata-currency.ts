@@ -9,8 +9,8 @@ import type { MetadataSync } from './metadata-sync.ts';
 
 /**
  * - current: the coordinators, or most brokers, have no later metadata.
- * - surviving: no broker has later metadata, except perhaps those that refuse connections. Their processes have
- *   probably ended.
+ * - surviving: no broker has later metadata, except perhaps those that have closed their connections and refuse new
+ *   ones. Their processes have probably ended.
  * - isolated: the rest of the cluster may have continued without this broker.
  */
 export type Currency = 'current' | 'surviving' | 'isolated';
@@ -23,6 +23,8 @@ export interface MetadataCurrencyOptions {
   /** Not that of `leaders`, whose rounds can wait for a broker that this check does not need. */
   readonly sync: Pick<MetadataSync, 'catchUpWith'>;
   readonly leaders: Pick<LeaderConfirmation, 'mayMissElections'>;
+  /** Whether something other than the end of its process may make a broker refuse connections. */
+  readonly mayBeRunning: (brokerId: number) => boolean;
   readonly runtime: { readonly clock: Clock; readonly timers: Timers; readonly network: Network };
 }
 
@@ -74,6 +76,7 @@ export class MetadataCurrency {
     if (others.length === 0) return 'current';
     const probes = new Map<number, Promise<boolean>>();
     const hasStopped = (id: number): Promise<boolean> => {
+      if (this.#options.mayBeRunning(id)) return Promise.resolve(false);
       const broker = brokers.get(id);
       const probe = probes.get(id) ?? this.#isRefused(broker && addressOf(broker, this.#options.interBrokerListener));
       probes.set(id, probe);

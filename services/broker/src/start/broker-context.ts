@@ -54,7 +54,7 @@ export interface BrokerContext extends CoordinatorAccess {
     backup?: { readonly admin: BackupAdministration; readonly upkeep: StoreUpkeep; store(): BackupStore | undefined };
     shares?: ShareLeader;
     shareProgress?: ShareProgress;
-    slowHosts?: { readonly isCutOff: boolean; readonly addedWaitMs: number };
+    slowHosts?: { readonly isCutOff: boolean; readonly addedWaitMs: number; mayBeRunning(id: number): boolean };
     recall?: Recall;
     hasReadyPeer?: () => Promise<boolean>;
   };

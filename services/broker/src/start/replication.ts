@@ -177,7 +177,16 @@ function connectBrokers(
   });
   const leaders = new LeaderConfirmation(ofLeaders, publisher, () => late.slowHosts?.isCutOff === true);
   const self = { brokerId: config['broker.id'], interBrokerListener: config.listening.interBroker };
-  const currency = new MetadataCurrency({ ...self, publisher, membership, sync: ofCurrency, leaders, runtime });
+  const mayBeRunning = (id: number): boolean => late.slowHosts?.mayBeRunning(id) === true;
+  const currency = new MetadataCurrency({
+    ...self,
+    publisher,
+    membership,
+    sync: ofCurrency,
+    leaders,
+    mayBeRunning,
+    runtime,
+  });
   return { leaders, currency, peers };
 }
 

@@ -41,7 +41,7 @@ export function watchSlowHosts(
     brokers: () => (membership.self === undefined ? nobody : publisher.image.brokers),
     rpc,
     disks: disks.all,
-    isFetchOverdue: () => impairments.isFetchOverdue,
+    isResponseOverdue: () => impairments.isFetchOverdue || !membership.isConnected,
     replicasIn: disks.all.length === 1 ? undefined : (path) => replicasIn(logs, path),
     appendedBytes: () => replicas.traffic.all.bytesIn.value + replicas.traffic.replicationBytesIn.value,
     sentBytes: () => replicas.traffic.all.bytesOut.value + replicas.traffic.replicationBytesOut.value,

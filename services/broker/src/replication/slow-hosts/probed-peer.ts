@@ -1,4 +1,4 @@
-import { type Rpc, type RpcChannel, type replication, replicationMethods } from '@naru/rpc';
+import { type Rpc, type RpcChannel, RpcError, type replication, replicationMethods } from '@naru/rpc';
 import {
   type Address,
   type Clock,
@@ -57,6 +57,8 @@ export class ProbedPeer extends Suspect {
   #responsesCount = 0;
   #channel: RpcChannel | undefined;
   #hasFailed = false;
+  /** A probe has timed out since the last response. */
+  #wasSilent = false;
   #isCalling = false;
   /** Failed calls do not end the wait. */
   #isWaiting = false;
@@ -70,6 +72,11 @@ export class ProbedPeer extends Suspect {
 
   get needsProbe(): boolean {
     return this.#isWaiting || this.#responsesCount < firstResponsesCount || this.largeProbe?.isPending === true;
+  }
+
+  /** The end of a process closes its connections. Behind a firewall they stay open, and then time out. */
+  get mayBeRunning(): boolean {
+    return this.#channel !== undefined || this.#wasSilent;
   }
 
   /** Undefined stops the probes. Discards the evidence against an earlier incarnation, but not its number of faults. */
@@ -121,8 +128,9 @@ export class ProbedPeer extends Suspect {
       this.#isWaiting = true;
       this.meter.started();
     }
-    this.#call(target).catch(() => {
+    this.#call(target).catch((error: unknown) => {
       if (this.target !== target) return;
+      this.#wasSilent ||= error instanceof RpcError && error.code === 'deadline-exceeded';
       this.#isCalling = false;
       this.#hasFailed = true;
     });
@@ -150,6 +158,7 @@ export class ProbedPeer extends Suspect {
     const workMs = (response.workMs ?? 0) - (this.response?.workMs ?? 0);
     this.#work.ms = Math.max(this.#work.ms, Math.min(workMs, roundTripMs));
     this.response = response;
+    this.#wasSilent = false;
     this.#responsesCount++;
     if (isAnswered) this.#isWaiting = false;
     this.#isCalling = false;

@@ -43,8 +43,8 @@ export interface SlowHostMonitorOptions {
   readonly appendedBytes: () => number;
   readonly sentBytes: () => number;
   readonly processor: Processor | undefined;
-  /** Whether a leader has let a fetch of this broker wait for longer than the fetch asked for. */
-  readonly isFetchOverdue: () => boolean;
+  /** Whether a leader has let a fetch of this broker wait for too long, or the coordinators are silent. */
+  readonly isResponseOverdue: () => boolean;
   /** Called at every tick. */
   readonly publish: (reports: readonly SlowReport[]) => void;
 }
@@ -100,6 +100,11 @@ export class SlowHostMonitor {
   /** A broker that reaches no neighbour may have been replaced without learning of it. */
   get isCutOff(): boolean {
     return this.#neighbours.length > 1 && this.#neighbours.every(isStalled);
+  }
+
+  /** False for a broker that is no neighbour, or whose process has closed the connection. */
+  mayBeRunning(brokerId: number): boolean {
+    return this.#peers.get(brokerId)?.mayBeRunning === true;
   }
 
   /**
@@ -169,10 +174,10 @@ export class SlowHostMonitor {
   }
 
   #isActive(nowMs: number): boolean {
-    const { appendedBytes, isFetchOverdue } = this.#options;
+    const { appendedBytes, isResponseOverdue } = this.#options;
     if (this.#neighbours.length === 0) return false;
     const bytes = appendedBytes();
-    if (bytes !== this.#appendedBytes || isFetchOverdue()) this.#activeAtMs = nowMs;
+    if (bytes !== this.#appendedBytes || isResponseOverdue()) this.#activeAtMs = nowMs;
     this.#appendedBytes = bytes;
     if (nowMs < Math.max(this.#activeAtMs + activeMs, this.#alertUntilMs)) return true;
     if (this.#disks.some(({ disk }) => disk.commits.recentMs !== undefined) || this.#reports().length > 0) return true;

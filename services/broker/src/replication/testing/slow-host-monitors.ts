@@ -88,7 +88,7 @@ const fixedOptions = {
   silenceMsMax: defaultSilenceMsMax,
   stallMsMax: defaultSilenceMsMax,
   replicasIn: undefined,
-  isFetchOverdue: () => false,
+  isResponseOverdue: () => false,
 };
 
 /** Monitors whose probes and syncs take the times of their hosts. */
