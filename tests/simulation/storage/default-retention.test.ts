@@ -121,6 +121,23 @@ describe('the arrival of records', () => {
     await atDay(cluster, 8);
     expect([cluster.leaderOf(topic, 0), starts(), cluster.logOf(2, topic)?.logStartOffset]).toEqual([2, [1], 1]);
   });
+
+  test('a move of all replicas gives only imported records another seven days', async () => {
+    const configs = { 'segment.ms': dayMs / 2 };
+    const { cluster, sim, admin, send } = await stage({ coordinators: [1, 2], configs });
+    await send(['live']);
+    await atDay(cluster, 1);
+    await send(['imported'], 30);
+    await atDay(cluster, 5);
+    await admin((a) => a.alterPartitionReassignments([{ ...place, replicas: [2] }]).orThrow());
+    await sim.runFor(5_000);
+    const starts = [];
+    for (const day of [6, 7.5, 11, 13]) {
+      await atDay(cluster, day);
+      starts.push(cluster.logOf(2, topic)?.logStartOffset);
+    }
+    expect(starts).toEqual([0, 1, 1, 2]);
+  });
 });
 
 describe('the jobs of share groups', () => {

@@ -5,7 +5,7 @@ import type { LogConfig } from './log-config.ts';
 import type { LogHealth } from './log-health.ts';
 import { emptyReadAt, type LogTail } from './log-tail.ts';
 import type { DamagedBatch, FetchedBatches, ReadResult } from './log-types.ts';
-import { isExpired, showsAge, showsArrival } from './retention.ts';
+import { arrivalMsMax, isExpired, showsAge, showsArrival } from './retention.ts';
 import { confirmLargestTimestamp } from './segment/batch-lookup.ts';
 import { findCorruptOffset } from './segment/offset-check.ts';
 import { logSuffix, type Segment, timeIndexSuffix } from './segment/segment.ts';
@@ -110,6 +110,21 @@ export class LogReader {
       this.#parts.logger?.warn({ file }, 'time index did not match the batches; rebuilt it');
     }
     return isConfirmed ? end : this.#expiredEnd(nowMs, highWatermark, config, fileTimesEnd);
+  }
+
+  /** The end of the segments after `from` that were closed a while ago, and whose timestamps show their arrival. */
+  async timelyEnd(from: number, highWatermark: number, nowMs: number): Promise<number> {
+    let end = from;
+    for (const segment of this.#parts.segments.sealed()) {
+      if (segment.nextOffset <= from) continue;
+      const writtenMs = segment.nextOffset > highWatermark ? nowMs : ((await segment.writtenMs()) ?? nowMs);
+      if (nowMs - writtenMs < arrivalMsMax) break;
+      const content = await this.readDisk(segment, () => segment.content());
+      if (content === undefined || content.unscannedFrom !== undefined) break;
+      if (!showsArrival(content.maxTimestampMs, writtenMs)) break;
+      end = segment.nextOffset;
+    }
+    return end;
   }
 
   async #expiredEnd(nowMs: number, highWatermark: number, config: LogConfig, fileTimesEnd: number): Promise<number> {

@@ -25,7 +25,7 @@ export function showsAge(
 }
 
 /** Live records reach a file within this time, even on a follower that lags. */
-const arrivalMsMax = 3_600_000;
+export const arrivalMsMax = 3_600_000;
 
 /**
  * Whether the largest timestamp of a segment confirms the time of its last write. Otherwise the records were imported

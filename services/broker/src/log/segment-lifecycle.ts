@@ -197,6 +197,11 @@ export class SegmentLifecycle {
     return this.#isUsable && truncations === this.#bounds.truncations ? end : 0;
   }
 
+  /** See `LogReader.timelyEnd`. */
+  async timelyEnd(from: number, highWatermark: number, nowMs: number): Promise<number> {
+    return this.#isUsable ? this.#options.reader.timelyEnd(from, highWatermark, nowMs) : from;
+  }
+
   get #isUsable(): boolean {
     return this.#health.state.kind === 'open' && !this.isTruncating;
   }

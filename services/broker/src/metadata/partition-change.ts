@@ -39,12 +39,13 @@ export function elect(
   const byBasis: Record<ElectionBasis, Partial<PartitionState>> = {
     running: { isUnconfirmed: staysUnconfirmed || undefined },
     compared: { isUnconfirmed: true },
-    uncompared: { isUnconfirmed: undefined, uncomparedEpoch: leaderEpoch },
+    uncompared: { isUnconfirmed: undefined, uncomparedEpoch: leaderEpoch, timelyBelow: undefined },
     unclean: {
       isUnconfirmed: true,
       uncleanEpoch: leaderEpoch,
       elr: [],
       abandonedEpochs: undefined,
+      timelyBelow: undefined,
     },
   };
   return derive(before, { recoverTo: undefined, ...roles, leaderEpoch, ...byBasis[basis] });
@@ -85,6 +86,11 @@ export function recordDeletion(before: PartitionState, offset: number | undefine
   // After a restore, the logs may start anywhere above this offset, so their start remains unrecorded.
   const deletedBelow = before.deletedBelow === undefined ? undefined : Math.max(before.deletedBelow, offset);
   return derive(before, { retainedFrom: offset, deletedBelow });
+}
+
+/** An election that may lose records withdraws this, because other records then get their offsets. */
+export function recordTimelyArrival(before: PartitionState, timelyBelow: number): PartitionState {
+  return derive(before, { timelyBelow });
 }
 
 /** Permits the removal of local records that the object store retains. */

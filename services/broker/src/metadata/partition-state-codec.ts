@@ -28,6 +28,7 @@ export function encodePartitionState(state: PartitionState): Uint8Array {
     deleted_below: state.deletedBelow,
     retained_from: state.retainedFrom,
     tiered_end: state.tieredEnd,
+    timely_below: state.timelyBelow,
     removed: state.removed && Object.fromEntries(state.removed),
   });
 }
@@ -52,6 +53,7 @@ export function decodePartitionState(path: string, data: Uint8Array): PartitionS
     ...(fields.has('deleted_below') && { deletedBelow: fields.integer('deleted_below', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.has('retained_from') && { retainedFrom: fields.integer('retained_from', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.has('tiered_end') && { tieredEnd: tieredEndOf(fields.object('tiered_end')) }),
+    ...(fields.has('timely_below') && { timelyBelow: fields.integer('timely_below', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.has('removed') && { removed: removedOf(fields.object('removed')) }),
   };
   const ids = [...state.isr, ...state.elr].map((member) => member.brokerId);

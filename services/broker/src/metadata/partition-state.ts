@@ -63,6 +63,11 @@ export interface PartitionState {
    * election replaces the records below it, because they decide the transactions of the remote records.
    */
   readonly tieredEnd?: { readonly offset: number; readonly epoch: number } | undefined;
+  /**
+   * The records below this offset arrived at about the time of their timestamps. The files of a later copy cannot show
+   * this, so the default retention would start again when all replicas have been replaced.
+   */
+  readonly timelyBelow?: number | undefined;
   /** The brokers that a reassignment has removed, with the first leader epoch without them (row 58). */
   readonly removed?: ReadonlyMap<number, number> | undefined;
 }

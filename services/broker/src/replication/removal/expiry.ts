@@ -9,6 +9,7 @@ import { brokersWithout, supports } from '../../metadata/features.ts';
 import { hostsOf } from '../../metadata/hosts.ts';
 import { visibleStart } from '../../metadata/log-start.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
+import { recordTimelyArrival } from '../../metadata/partition-change.ts';
 import { minIsrFor } from '../../metadata/partition-state.ts';
 import { agreedTerms, type CleanupTerms, skewMsMax } from '../core/cleanup-terms.ts';
 import { unlessUnreachable } from '../tiering/saved-logs.ts';
@@ -43,6 +44,8 @@ export class Expiry {
   readonly #holds: JobHolds;
   /** Records that were committed at a monotonic time, and are therefore at least as old as that. */
   readonly #observed = new WeakMap<PartitionLog, { end: number; atMs: number; truncationsCount: number }>();
+  /** The logs whose `timelyBelow` is being written. */
+  readonly #recording = new WeakSet<PartitionLog>();
 
   constructor(context: GateContext) {
     this.#context = context;
@@ -109,6 +112,21 @@ export class Expiry {
     return { end: Math.max(unheldEnd, heldFrom), dispute: doubt ?? dispute, holds };
   }
 
+  /** Advances `timelyBelow`. Any replica in the ISR may do so, because the leader may be a recent copy. */
+  async recordArrival(log: PartitionLog, highWatermark: number): Promise<void> {
+    const { isRetentionUnset, 'cleanup.policy': policy } = log.config;
+    const { state } = this.#context.partitionOf(log) ?? {};
+    if (!isRetentionUnset || !policy.includes('delete') || !this.#context.mayChangeState(log)) return;
+    const from = Math.max(state?.timelyBelow ?? 0, log.logStartOffset);
+    const end = await log.lifecycle.timelyEnd(from, highWatermark, this.#options.witnesses.clock.host.wallMs());
+    if (end === from || this.#context.partitionOf(log)?.state !== state || this.#recording.has(log)) return;
+    this.#recording.add(log);
+    // Not awaited, so that retention does not wait for the coordinators. The next check repeats a failed write.
+    void this.#context
+      .changeState(log, (before) => recordTimelyArrival(before, end))
+      .then(() => this.#recording.delete(log));
+  }
+
   #endsOf(log: PartitionLog, manifest: Manifest | undefined): EndAt {
     const { highWatermarkOf, saved, image } = this.#options;
     const remoteRecords = manifest && { ...remoteRecordsOf(saved, manifest), ownedSinceMs: image().backup?.enabledMs };
@@ -125,7 +143,8 @@ export class Expiry {
     };
     return async (atMs, config, fileTimesEnd) => {
       const end = await endAt(atMs, config, fileTimesEnd);
-      const decidedEnd = config.isRetentionUnset ? this.#decidedEnd(log) : 0;
+      const timelyEnd = this.#context.partitionOf(log)?.state?.timelyBelow ?? 0;
+      const decidedEnd = config.isRetentionUnset ? Math.max(this.#decidedEnd(log), timelyEnd) : 0;
       if (decidedEnd <= Math.max(end, this.startOf(log))) return end;
       // The files of a new replica are younger than the arrival of their records on this cluster.
       const endByRecords = await endAt(atMs, { ...config, isRetentionUnset: false }, fileTimesEnd);

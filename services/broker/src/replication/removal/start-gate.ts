@@ -123,8 +123,9 @@ export class StartGate implements CleanupGate {
     else held.delete(log);
     if (dispute !== undefined) withheld.set(log, { reason: dispute });
     else if (withheld.get(log)?.retry === undefined) withheld.delete(log);
-    if (end <= this.#expiry.startOf(log)) return this.#completeRecord(log);
-    this.#expireBefore(log, end);
+    if (end > this.#expiry.startOf(log)) return this.#expireBefore(log, end);
+    this.#completeRecord(log);
+    if (!this.#isTiered(log)) await this.#expiry.recordArrival(log, highWatermark);
   }
 
   #expireBefore(log: PartitionLog, end: number): void {
