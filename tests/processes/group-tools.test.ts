@@ -272,6 +272,9 @@ describe('reset-offsets', () => {
     expect((await groups('--reset-offsets', '--group', 'one', '--from-file', file, '--execute')).stdout).toBe(
       resetTable(resetRow('one', 't', 0, 5), resetRow('one', 't', 1, 6)),
     );
+    cluster.file('plan.csv', '"t",0,4\n"t",1,4\n"u",0,1\n');
+    const limited = ['--reset-offsets', '--group', 'one', '--topic', 't:1', '--from-file', file, '--dry-run'];
+    expect((await groups(...limited)).stdout).toBe(resetTable(resetRow('one', 't', 1, 4)));
     cluster.file('plan.csv', '');
     expect(await groups('--reset-offsets', '--group', 'one', '--from-file', file, '--execute')).toEqual({
       status: 1,

@@ -21,12 +21,13 @@ test('kafka-transactions.sh shows and ends an open transaction', async () => {
   await using producer = cluster.client.producer({ transactionalId: 'shop-1' });
   const transaction = await producer.transaction();
   await transaction.send({ topic: 't', value: 'one' });
-  const [[, listed = []], [, described = []], [, writing = []], hanging, refused] = await Promise.all([
+  const [[, listed = []], [, described = []], [, writing = []], hanging, ...refused] = await Promise.all([
     table('list', '--transactional-id-pattern', 'shop-.*'),
     table('describe', '--transactional-id', 'shop-1'),
     table('describe-producers', ...topic),
     table('find-hanging', ...topic, '--max-transaction-timeout', '0'),
     transactions('abort', ...topic, '--start-offset', '0'),
+    transactions('commit', ...topic, '--start-offset', '0', '--force'),
   ]);
   const [producerId] = writing;
   expect(listed).toEqual(['shop-1', '1', producerId, 'Ongoing', '']);
@@ -34,10 +35,8 @@ test('kafka-transactions.sh shows and ends an open transaction', async () => {
   expect(described).toEqual(['1', 'shop-1', producerId, '0', 'Ongoing', '60000', time, time, 't-0', '']);
   expect(writing).toEqual([producerId, '0', '-1', '0', time, '0', '']);
   expect(hanging, 'its coordinator ends it').toHaveLength(1);
-  expect(refused).toMatchObject({
-    status: 1,
-    stderr: expect.stringContaining("'shop-1' and is not hanging (Ongoing)"),
-  });
+  const refusal = { status: 1, stderr: expect.stringContaining("'shop-1' and is not hanging (Ongoing)") };
+  expect(refused).toMatchObject([refusal, refusal]);
 
   const [ended, absent] = await Promise.all(
     ['shop-1', 'absent'].map((id) => transactions('forceTerminateTransaction', '--transactionalId', id)),

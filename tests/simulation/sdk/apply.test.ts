@@ -21,13 +21,15 @@ const brokerConfig = {
 interface Stage {
   apply(text: string, options?: Partial<ApplyOptions> & { user?: string; failingCall?: number }): Promise<Result>;
   exported(): Promise<string>;
+  readonly client: Client;
 }
 
 /** The cluster has the super user `admin` and the user `ops`. The name in `passwordEnv` serves as the password. */
 async function withCluster<T>(work: (stage: Stage) => Promise<T>, protocol: 'naru' | 'kafka' = 'naru'): Promise<T> {
   const cluster = await SimulatedCluster.start({ seed: 1, brokers: 1, coordinators: 1, brokerConfig });
   const common = { runtime: cluster.client.runtime, protocol, logger: false } as const;
-  const root = new Client({ ...common, bootstrapServers: 'b1:9092' }).admin();
+  const client = new Client({ ...common, bootstrapServers: 'b1:9092' });
+  const root = client.admin();
   const users = ['admin', 'ops'].map((user) => ({ user, mechanism: 'SCRAM-SHA-512' as const, password: 'secret' }));
   await cluster.sim.complete(root.alterUserScramCredentials(users).orThrow());
   const apply: Stage['apply'] = async (text, { user = 'admin', failingCall = -1, ...options } = {}) => {
@@ -41,10 +43,10 @@ async function withCluster<T>(work: (stage: Stage) => Promise<T>, protocol: 'nar
     let changingCalls = 0;
     // Each call has its own connection, as after a broker's restart. The failing call loses its response.
     const call = async (name: string, ...args: { validateOnly?: boolean }[]): Promise<unknown> => {
-      const client = new Client(settings);
-      const admin = client.admin();
+      const own = new Client(settings);
+      const admin = own.admin();
       const called = Reflect.get(admin, name).apply(admin, args);
-      const result = await (called.settled?.() ?? called).finally(() => client.close());
+      const result = await (called.settled?.() ?? called).finally(() => own.close());
       if (!name.startsWith('describe') && !args[1]?.validateOnly && changingCalls++ === failingCall)
         throw new Error('lost');
       return result;
@@ -63,7 +65,7 @@ async function withCluster<T>(work: (stage: Stage) => Promise<T>, protocol: 'nar
       { runtime: common.runtime, signal: new AbortController().signal, timeoutMs: 15_000, ...options },
     );
   };
-  return cluster.sim.complete(work({ apply, exported: async () => (await exportCluster(root, {})).text }));
+  return cluster.sim.complete(work({ apply, client, exported: async () => (await exportCluster(root, {})).text }));
 }
 
 const names = fc.oneof(
@@ -179,6 +181,23 @@ test(
     ),
   120_000,
 );
+
+test('seven days in place of the default need the flag if they remove records that a group has not read', () =>
+  withCluster(async ({ apply, client }) => {
+    await apply('topics: [{name: a, partitions: 1}, {name: b, partitions: 1}]');
+    await client.producer().send({ topic: 'a', value: 'imported', timestamp: 1 });
+    await client
+      .admin()
+      .alterGroupOffsets('g', [{ topic: 'a', partition: 0, offset: 0n }])
+      .orThrow();
+    const set = async (name: string, flags = {}) => {
+      const text = `topics: {name: ${name}, configs: {retention.ms: 604800000}}`;
+      return (await apply(text, { user: 'ANONYMOUS', ...flags })).outcome;
+    };
+    expect(await set('b')).toBe('applied');
+    expect(await set('a')).toBe('refused');
+    expect(await set('a', { 'allow-data-loss': true })).toBe('applied');
+  }));
 
 test('each flag allows only its own changes, and everything beyond the file is kept and listed', () =>
   withCluster(async ({ apply }) => {
