@@ -1,6 +1,7 @@
+import { isLoopback } from '@naru/config';
 import { groupBy } from '@naru/runtime';
 import { recompressionRemedy } from '../topic-compression.ts';
-import { type BrokerView, type ClusterView, isLoopback, type TopicView } from './cluster-view.ts';
+import type { BrokerView, ClusterView, TopicView } from './cluster-view.ts';
 import { countText, type Finding, listed } from './finding.ts';
 import { brokerHosts } from './shared-hosts.ts';
 

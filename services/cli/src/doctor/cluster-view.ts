@@ -1,4 +1,5 @@
 import { type Admin, type ClusterDescription, type ConfigEntry, KafkaError, type TopicDescription } from '@naru/client';
+import { isLoopback } from '@naru/config';
 import type { Address, Runtime } from '@naru/runtime';
 import { namesCodec, recompressionSetting } from '../topic-compression.ts';
 import { askBroker, askHttpPort, type NodeReport } from './node-report.ts';
@@ -115,7 +116,7 @@ export async function viewBroker(
   const setting = (name: string): string => entries?.find((entry) => entry.name === name)?.value ?? '';
   const coordinators = setting('coordinator.connect')
     .split(',')
-    .filter((server) => server !== '' && (!isLoopback(server) || isLoopback(broker.host)))
+    .filter((server) => server !== '' && (!isLoopback(server.replace(/:\d+$/, '')) || isLoopback(broker.host)))
     .map((address) => ({ address, isEncrypted: setting('coordinator.security.protocol') === 'SSL' }));
   const keepsCodecs = setting(recompressionSetting).toLowerCase() === 'false';
   const view = { ...broker, unreachable: undefined, coordinators, keepsCodecs, settings: entries };
@@ -130,10 +131,6 @@ export function httpAddressOf(brokerHost: string, boundTo: string, port: number)
   if (port <= 0) return undefined;
   if (['', '0.0.0.0', '::', '[::]'].includes(boundTo)) return `${brokerHost}:${port}`;
   return isLoopback(boundTo) && !isLoopback(brokerHost) ? undefined : `${boundTo}:${port}`;
-}
-
-export function isLoopback(address: string): boolean {
-  return /^(?:localhost|127\.|\[?::1\b)/.test(address);
 }
 
 export function isSet(entry: ConfigEntry | undefined): boolean {

@@ -1,5 +1,6 @@
+import { isLoopback } from '@naru/config';
 import { groupBy } from '@naru/runtime';
-import { type BrokerView, isLoopback, type TopicView } from './cluster-view.ts';
+import type { BrokerView, TopicView } from './cluster-view.ts';
 import { countText, type Finding, listed } from './finding.ts';
 
 /** Reports a lack of hosts. If another host is available for a replica, the controller reports a condition instead. */
