@@ -125,35 +125,64 @@ it('repeats put with the original content in the same objects', async () => {
   expect(written).toEqual(numbers(1_000).map((text) => 100 * Number(text)));
 });
 
-describe('after a transient failure of flush', () => {
-  const again = { 'flush.keeps.records': 'false' };
+describe('after a transient failure', () => {
   it.each([
-    ['has emptied its buffer', 1, again, 1],
-    ['has emptied its buffer', 9, again, 1],
-    ['keeps its buffer', 3, again, 1],
-    ['keeps its buffer', 9, again, 2],
-    ['keeps its buffer', 9, {}, 1],
-    ['fails once after each start', 0, again, 2],
-    ['fails once after each start', 0, {}, 1],
-  ])('a sink that %s loses nothing in %i failures with %o', async (habit, failures, settings, copies) => {
+    ['has emptied its buffer', 1, 1],
+    ['has emptied its buffer', 9, 1],
+    ['keeps its buffer', 3, 1],
+    ['keeps its buffer', 9, 2],
+    ['declares that it keeps its buffer', 9, 1],
+    ['fails once after each start', 0, 2],
+    ['stays broken until its next start', 5, 1],
+  ])('of flush, a sink that %s loses nothing in %i failures', async (habit, failures, copies) => {
     const written: unknown[] = [];
     let left = failures;
     const start = (): SinkTask => {
       const buffer: unknown[] = [];
+      let isBroken = false;
       if (failures === 0) left = 1;
       return {
+        ...(habit.startsWith('declares') && { keepsRecords: true }),
         put: (records) => void buffer.push(...valuesOf(records)),
         flush() {
           const taken = habit === 'has emptied its buffer' ? buffer.splice(0) : buffer;
-          if (taken.length > 0 && left-- > 0) throw new RetriableError('busy');
+          const fails = (taken.length > 0 && left-- > 0) || isBroken;
+          isBroken = fails && habit.startsWith('stays broken');
+          if (fails) throw new RetriableError('busy');
           written.push(...taken.splice(0));
         },
       };
     };
-    const { sim, task, offsets } = await simulateSink(10, start, settings);
+    const { sim, task, offsets } = await simulateSink(10, start);
     await sim.runFor(110_000);
     expect(written).toEqual(Array.from({ length: copies }, () => numbers(10)).flat());
     expect([await offsets(), task.status()]).toEqual([[10], { state: 'RUNNING' }]);
+  });
+
+  it.each(['put', 'idle'])('of %s, a sink that has emptied its buffer loses nothing', async (method) => {
+    const written: unknown[] = [];
+    let writes = 0;
+    const start = (): SinkTask => {
+      const buffer: unknown[] = [];
+      const flush = (): void => void written.push(...buffer.splice(0));
+      const write = (): void => {
+        if (buffer.length < 30) return;
+        if (writes++ % 3 > 0) flush();
+        else throw new RetriableError(`${buffer.splice(0).length} records were not written`);
+      };
+      return {
+        recordsPerPut: 10,
+        put(records) {
+          buffer.push(...valuesOf(records));
+          if (method === 'put') write();
+        },
+        idle: write,
+        flush,
+      };
+    };
+    const { sim, task, offsets } = await simulateSink(200, start);
+    await sim.runFor(70_000);
+    expect([written, await offsets(), task.status()]).toEqual([numbers(200), [200], { state: 'RUNNING' }]);
   });
 });
 

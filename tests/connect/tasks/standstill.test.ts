@@ -40,6 +40,36 @@ it('lets a sink hold its records up to standstill.hold.timeout.ms', async () => 
   expect(task.status()?.standstill?.problem).toContain('has held its records');
 });
 
+it.for([
+  ['held', 'has held its records of t-1 at offset 0 for more than'],
+  ['behind an open transaction', 'has not advanced in t-1 at offset 0 for more than'],
+])('notices a partition that is %s while another one advances', async ([cause, problem]) => {
+  let isStuck = true;
+  const flush = () => (isStuck ? [{ topic: 't', partition: 0, offset: 1_000n }] : undefined);
+  const { sim, client, task } = await simulate(sinkOf({ flush }), {
+    'standstill.hold.timeout.ms': String(5 * minuteMs),
+    'consumer.override.isolation.level': 'read_committed',
+    'consumer.override.metadata.max.age.ms': '5000',
+  });
+  await sim.complete(client.admin().createPartitions([{ topic: 't', count: 2 }]));
+  await sim.runFor(10_000);
+  const producer = client.producer();
+  const transaction = await sim.complete(
+    client.producer({ transactionalId: 'a', transactionTimeoutMs: 15 * minuteMs }).transaction(),
+  );
+  await sim.complete((cause === 'held' ? producer : transaction).send({ topic: 't', partition: 1, value: 'a' }));
+  for (let minute = 1; minute <= 9; minute++) {
+    await sim.complete(producer.send({ topic: 't', partition: 0, value: 'a' }));
+    await sim.runFor(minuteMs);
+    if (minute === 4) expect(alarmsOf(task)).toEqual([]);
+  }
+  expect(task.status()?.standstill?.problem).toContain(problem);
+  isStuck = false;
+  await sim.complete(transaction.commit());
+  await sim.runFor(2 * minuteMs);
+  expect(task.status()).toEqual({ state: 'RUNNING' });
+});
+
 it('leaves a slow sink alone, and an idle one', async () => {
   let written = 0;
   const slow = sink({

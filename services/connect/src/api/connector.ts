@@ -92,26 +92,31 @@ export interface SinkTask {
    * delivers them one by one after a permanent error, so that further restarts do not repeat those before the cause.
    */
   readonly isRepeatable?: boolean;
+  /**
+   * For tasks with `flush`: whether the buffered records survive a `RetriableError` of `put`, `idle` or `flush`, so that
+   * only that call is repeated. Otherwise the task is replaced, and the records that no `flush` has confirmed are
+   * delivered again.
+   */
+  readonly keepsRecords?: boolean;
   /** The number of consumed records for each `put`, at most. By default, it adapts to the duration of the calls. */
   readonly recordsPerPut?: number | undefined;
   /**
    * Writes one or more records, which are in order for each partition. Unless the task has `flush`, their offsets may
    * be committed when the promise resolves. After a `RetriableError`, it is called again with the same records,
-   * which have their original content again. A sink that buffers must then still have those of earlier calls.
+   * which have their original content again. For a task that buffers, see `keepsRecords`.
    */
   put(records: readonly SinkRecord[]): Awaitable<void>;
   /**
    * For tasks that buffer. Called before each commit. It either makes all records durable and returns nothing, or
    * returns the next offset to read for each partition that may be committed. An offset beyond the delivered records
-   * is lowered to their end. After a `RetriableError`, it is called again and must still have its records. With
-   * `flush.keeps.records=false`, the records since the last commit are delivered again instead.
+   * is lowered to their end.
    */
   flush?(): Awaitable<void> | Awaitable<readonly TopicOffset[] | undefined>;
   /** Called about once per second while no records arrive, for example to close a file on time. */
   idle?(): Awaitable<void>;
   /** Called for newly assigned partitions. If the target system stores offsets, return the next offsets to read. */
   open?(partitions: readonly AssignedPartition[]): Awaitable<void> | Awaitable<readonly TargetOffset[] | undefined>;
-  /** Called after the last commit of revoked or lost partitions. Discard what is still buffered for them. */
+  /** Called after the last commit of revoked or lost partitions. Discard their records, which may arrive again. */
   close?(partitions: readonly TopicPartition[]): Awaitable<void>;
   /** Releases all resources. Also called after a failure. */
   stop?(): Awaitable<void>;

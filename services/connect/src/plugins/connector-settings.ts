@@ -65,15 +65,11 @@ export const errorSettings = {
 export const sinkSettings = {
   topics: { type: 'list', default: [], doc: 'Topics to read' },
   'topics.regex': { type: 'string', default: '', doc: 'Regular expression for the whole names of the topics to read' },
-  'flush.keeps.records': {
-    type: 'boolean',
-    doc: 'If false, the records of a failed flush are delivered again. Otherwise only flush is repeated, with a warning if this is not set',
-  },
   'standstill.hold.timeout.ms': {
     type: 'long',
     default: 90_000_000,
     min: -1,
-    doc: "The status has a warning if the sink's flush returns no later offsets for this time. -1 disables it",
+    doc: "The status has a warning if the sink's flush returns no later offset of a partition for this time. -1 disables it",
   },
   'errors.deadletterqueue.topic.name': { type: 'string', default: '', doc: 'Topic that receives the skipped records' },
   'errors.deadletterqueue.topic.replication.factor': {

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import { type Consumer, type ConsumerRecord, clientSettings, type TopicPartition } from '@naru/client';
+import type { Consumer, ConsumerRecord, TopicPartition } from '@naru/client';
 import type { Awaitable, TargetOffset } from '../api/connector.ts';
 import { consumedValue } from '../api/consumed-value.ts';
 import { RetriableError } from '../api/errors.ts';
@@ -16,21 +16,22 @@ import { createPipeline, isPromise, type Pipeline, StageFailure } from './pipeli
 import { endsOf, SinkCall } from './sink-call.ts';
 import { confirmMembership } from './sink-claims.ts';
 import { SinkPace } from './sink-pace.ts';
+import { SinkProgress } from './sink-progress.ts';
+import { idleMs, SinkReader } from './sink-reader.ts';
 import { SinkRetention } from './sink-retention.ts';
-import { counter, FinalError, isRetriable, sinkGroupId, type TaskScope } from './task.ts';
+import { counter, FinalError, isRetriable, type TaskScope } from './task.ts';
 import { taskClock } from './task-clock.ts';
 import { Tolerance } from './tolerance.ts';
 import { recreatedTopic, withTopicIds } from './topics.ts';
 
-const idleMs = 1_000;
-/** A task that has stood still for this long may have been replaced. */
-const stallMs = 2_000;
 /** The number of calls into which the records are divided that may have caused a permanent error. */
 const searchSteps = 500;
-/** A pattern is matched again at this age of the metadata. The usual default would delay a new topic by minutes. */
-const patternAgeMs = 10_000;
-/** After this many consecutive failures of `flush`, the sink is no longer replaced. */
-const replacementsMax = 3;
+
+/**
+ * Whether a sink is replaced after this many consecutive failures. It is not replaced every time, because the first
+ * `flush` of each new sink may fail.
+ */
+const isReplacedAfter = (failures: number): boolean => failures < 4 || failures % 8 === 0;
 
 /** Runs a sink task until it is stopped or fails. */
 export async function runSink(scope: TaskScope<SinkPlan>): Promise<void> {
@@ -43,56 +44,41 @@ export async function runSink(scope: TaskScope<SinkPlan>): Promise<void> {
 
 /**
  * One loop polls, converts, calls the sink and commits. Rebalances take place inside of a poll, so no calls of the sink
- * overlap. While a call is retried, the loop polls with all partitions paused: the member stays in its group, and holds
- * no more than the current batch. The consumer's progress records what is finished.
+ * overlap.
  */
 class SinkRun {
   readonly #scope: TaskScope<SinkPlan>;
   readonly #deadLetters: DeadLetters | undefined;
   readonly #tolerance: Tolerance;
+  readonly #reader: SinkReader;
   readonly #consumer: Consumer;
+  readonly #progress: SinkProgress;
   readonly #pace: SinkPace;
   readonly #retention: SinkRetention;
-  /** The end of the last `put` of each partition. A position before it shows that the topic was replaced. */
-  readonly #ends = new Map<string, TopicOffset>();
   #pipeline: Pipeline;
   #task!: KeyedTask;
   #taskLife = new AbortController();
   #keyed: KeyedDelivery | undefined;
-  #activeAtMs = Number.POSITIVE_INFINITY;
-  #hasStalled = false;
-  /** The records that were polled and are not delivered yet. */
-  #batch: readonly ConsumerRecord[] = [];
-  /** Counts revocations, each of which ends the retries of the current call. */
-  #revocations = 0;
-  #isWaiting = false;
-  #isPaused = false;
-  /** Whether a failed `flush` may have dropped records. Nothing is committed until they are delivered again. */
+  /** Whether a failed call may have dropped buffered records. Nothing is committed until they are delivered again. */
   #isInDoubt = false;
-  #failedFlushes = 0;
-  #polledAtMs = 0;
+  /** The number of such failures since the sink has last advanced or caught up. */
+  #failures = 0;
+  /** Until then, each `put` is flushed. A sink whose `put` often fails would otherwise repeat a whole interval. */
+  #carefulUntilMs = 0;
+  /** Whether a poll has come up empty since the last commit. */
+  #wasIdle = false;
   #commitAtMs = 0;
   #searchStepsLeft = 0;
 
   constructor(scope: TaskScope<SinkPlan>, pipeline: Pipeline, deadLetters: DeadLetters | undefined) {
-    const { client, plan, spec, environment } = scope;
     this.#scope = scope;
     this.#deadLetters = deadLetters;
     this.#pipeline = pipeline;
-    const interval = 'max.poll.interval.ms';
-    this.#pace = new SinkPace(Number(plan.clients.consumer[interval] ?? clientSettings.consumer[interval].default));
-    this.#tolerance = new Tolerance(scope, (delayMs) => this.#waitInGroup(delayMs));
-    this.#consumer = client.consumer({
-      'client.id': `connector-consumer-${spec.connector}-${spec.task}`,
-      'auto.offset.reset': 'earliest',
-      ...(plan.subscription instanceof RegExp && {
-        'metadata.max.age.ms': environment.connection['metadata.max.age.ms'] ?? patternAgeMs,
-      }),
-      ...plan.clients.consumer,
-      'group.id': sinkGroupId(spec.connector, plan.clients),
-      'enable.auto.commit': false,
-    });
-    this.#consumer.finishInRanges();
+    this.#reader = new SinkReader(scope, { held: () => this.#keyed?.held ?? [], onPaused: this.#requestCommit });
+    this.#consumer = this.#reader.consumer;
+    this.#progress = new SinkProgress(this.#consumer);
+    this.#pace = new SinkPace(this.#reader.intervalMs);
+    this.#tolerance = new Tolerance(scope, (delayMs) => this.#reader.wait(delayMs));
     this.#retention = new SinkRetention(this.#consumer, scope);
   }
 
@@ -125,7 +111,7 @@ class SinkRun {
       consumer: this.#consumer,
       positionOf: (partition) => this.#positionOf(partition),
       moveTo: (next, keepsEarlier) => this.#moveTo(next, keepsEarlier),
-      applyPause: () => this.#applyPause(),
+      applyPause: () => this.#reader.applyPause(),
     });
     this.#taskLife = new AbortController();
     const signal = AbortSignal.any([this.#scope.lifetime.aborted, this.#taskLife.signal]);
@@ -136,9 +122,7 @@ class SinkRun {
       clock: taskClock(this.#scope.environment.runtime, signal),
       host: delivery.host,
       errors: { report: (record, error) => this.#report(record, error), flush: () => this.#storeLosses() },
-      requestCommit: () => {
-        this.#commitAtMs = 0;
-      },
+      requestCommit: this.#requestCommit,
     };
     this.#task = await this.#scope.plan.connector.start(context);
     if (this.#task[keyed]) this.#keyed = delivery;
@@ -162,31 +146,36 @@ class SinkRun {
   async #loop(): Promise<void> {
     const { control, lifetime, host, plan, spec } = this.#scope;
     const startsByTime = (plan.clients.consumer['auto.offset.reset'] ?? 'earliest') !== 'earliest';
+    const hasNoOffset = (one: TopicPartition): boolean => this.#consumer.knownCommitted(one) === undefined;
+    const reader = this.#reader;
     let hasDelivered = false;
     while (!lifetime.isClosing) {
       try {
-        if (control.isPaused) this.#unread();
         const waitMs = Math.min(idleMs, this.#keyed?.pollMs ?? idleMs, this.#commitAtMs - this.#nowMs());
-        if (this.#batch.length === 0) this.#batch = await this.#poll(this.#isInDoubt ? 0 : Math.max(1, waitMs));
-        else if (this.#nowMs() - this.#polledAtMs > idleMs) await this.#waitInGroup(0);
+        await reader.fill(this.#isInDoubt ? 0 : Math.max(1, waitMs));
         await this.#retrying(() => this.#reportResets());
         // Without a committed offset, the next start would skip the records that arrive until then.
-        const starts = startsByTime ? this.#finished((one) => this.#consumer.knownCommitted(one) === undefined) : [];
+        const starts = startsByTime ? this.#progress.finished(hasNoOffset) : [];
         if (starts.length > 0) await this.#retrying(() => this.#keyed?.claim(starts) ?? this.#commitOffsets(starts));
-        const isIdle = this.#batch.length === 0;
         if (lifetime.isClosing) return;
-        if (this.#isInDoubt) await this.#redeliver();
-        else if (this.#batch.length > 0) {
+        if (this.#isInDoubt) {
+          await this.#redeliver();
+          continue;
+        }
+        const isIdle = reader.batch.length === 0;
+        this.#wasIdle ||= isIdle && !control.isPaused;
+        if (!isIdle) {
           await this.#deliverNext();
-          if (!hasDelivered && !control.hasFailed && this.#batch.length === 0) host.onEvent('delivered');
-          hasDelivered ||= this.#batch.length === 0;
+          const isDone = reader.batch.length === 0;
+          if (!hasDelivered && !control.hasFailed && isDone && this.#failures === 0) host.onEvent('delivered');
+          hasDelivered ||= isDone;
         } else if (this.#task.idle !== undefined && !control.isPaused)
-          await this.#retrying(() => this.#resultOf(this.#task.idle?.(), 'idle'));
+          await this.#retrying(() => this.#call('idle', () => this.#task.idle?.()));
         if (this.#keyed && !control.isPaused && !lifetime.isClosing)
           await this.#retrying(() => this.#keyed?.maintain());
         const isFull = (spec.counters[counter.uncommitted] as number) >= this.#pace.unflushedMax;
-        if (isFull || this.#nowMs() >= this.#commitAtMs) await this.#commitPatiently();
-        if (isIdle && !this.#holdsRecords && (await this.#uncommitted()).length === 0)
+        if (isFull || this.#nowMs() >= this.#commitAtMs) await this.#retrying(() => this.#commit());
+        if (isIdle && !this.#progress.hasUnfinished && (await this.#uncommitted()).length === 0)
           this.#scope.count(counter.idleRounds);
       } catch (error) {
         if (error !== interrupted) throw error;
@@ -200,22 +189,21 @@ class SinkRun {
     return resultOf(call, method, this.#scope.lifetime.aborted);
   }
 
+  /** Makes a call that may write the sink's buffer, and so may lose it if it fails. */
+  async #call(method: 'put' | 'idle' | 'flush', call: () => unknown): Promise<unknown> {
+    try {
+      return await this.#resultOf(call(), method);
+    } catch (error) {
+      if (this.#task.flush === undefined || this.#task.keepsRecords || !this.#progress.hasUnconfirmed) throw error;
+      this.#isInDoubt = true;
+      if (method !== 'flush') this.#carefulUntilMs = this.#nowMs() + this.#commitIntervalMs;
+      throw error;
+    }
+  }
+
   /** A sink that keeps a copy has a warning of its own, which ends with a repair. */
   async #reportResets(): Promise<void> {
     if (this.#keyed === undefined || this.#task.copyOf === undefined) await this.#retention.report();
-  }
-
-  /** Whether delivered records are unfinished. It requires an empty `#batch`. */
-  get #holdsRecords(): boolean {
-    return this.#finished().some((one) => one.offset < this.#consumer.progressOf(one)!.next.offset);
-  }
-
-  /** Returns how far the assigned partitions are finished. Those without a position do not delay the others. */
-  #finished(selects: (partition: TopicPartition) => boolean = () => true): TopicOffset[] {
-    return this.#consumer.assignment().flatMap((one) => {
-      const mark = selects(one) ? this.#consumer.progressOf(one)?.toCommit : undefined;
-      return mark === undefined ? [] : { ...one, offset: mark.offset };
-    });
   }
 
   /** Finishes the delivered records before these offsets. */
@@ -223,67 +211,19 @@ class SinkRun {
     for (const one of this.#keyed?.written(offsets) ?? offsets) this.#consumer.progressOf(one)?.finish(one.offset);
   }
 
-  async #poll(timeoutMs: number): Promise<readonly ConsumerRecord[]> {
-    const { control, host } = this.#scope;
-    if (control.isPaused !== this.#isPaused) {
-      this.#isPaused = control.isPaused;
-      if (this.#isPaused) this.#commitAtMs = 0;
-      host.onEvent(this.#isPaused ? 'paused' : 'started');
-      this.#applyPause();
-    }
-    this.#noteActivity();
-    const signal = control.changed;
-    try {
-      return await this.#consumer.poll(timeoutMs, { signal });
-    } catch (error) {
-      if (signal.aborted && error === signal.reason) return [];
-      throw error;
-    } finally {
-      this.#polledAtMs = this.#nowMs();
-    }
-  }
-
-  /** Discards the undelivered records, which the owners of their partitions read again. */
-  #unread(): void {
-    const first = new Map(this.#batch.toReversed().map((record) => [partitionKey(record), record]));
-    for (const record of first.values()) this.#consumer.seek(record, record.offset);
-    this.#batch = [];
-  }
-
-  #applyPause(): void {
-    if (this.#isPaused || this.#isWaiting) this.#consumer.pause();
-    else {
-      this.#consumer.resume();
-      this.#consumer.pause(this.#keyed?.held ?? []);
-    }
-  }
-
-  #firstOf({ topic, partition }: TopicPartition): ConsumerRecord | undefined {
-    return this.#batch.find((record) => record.partition === partition && record.topic === topic);
-  }
-
   async #positionOf(partition: TopicPartition): Promise<bigint> {
-    const offset = this.#firstOf(partition)?.offset ?? (await this.#consumer.position(partition));
+    const offset = this.#reader.firstOf(partition) ?? (await this.#consumer.position(partition));
     await this.#reportResets();
     return offset;
   }
 
-  #moveTo({ topic, partition, offset }: TopicOffset, keepsEarlier: boolean): void {
-    const next = { topic, partition, offset };
-    this.#batch = this.#batch.filter(
-      (one) => one.partition !== partition || one.topic !== topic || (keepsEarlier && one.offset < offset),
-    );
-    this.#consumer.seek(next, offset);
-    const end = { ...next, offset: this.#firstOf(next)?.offset ?? offset };
+  #moveTo(next: TopicOffset, keepsEarlier: boolean): void {
+    this.#reader.moveTo(next, keepsEarlier);
+    const end = { topic: next.topic, partition: next.partition, offset: this.#reader.firstOf(next) ?? next.offset };
     this.#finish([end]);
     // A stored offset may be beyond the end of the log, and must not count as delivered.
-    if (keepsEarlier) this.#ends.set(partitionKey(end), end);
-    else this.#ends.delete(partitionKey(end));
-  }
-
-  #noteActivity(): void {
-    this.#hasStalled ||= this.#nowMs() - this.#activeAtMs > stallMs;
-    this.#activeAtMs = this.#nowMs();
+    if (keepsEarlier) this.#progress.ends.set(partitionKey(end), end);
+    else this.#progress.ends.delete(partitionKey(end));
   }
 
   /**
@@ -292,11 +232,11 @@ class SinkRun {
    */
   async #put(call: SinkCall, ends: readonly TopicOffset[]): Promise<boolean> {
     const { lifetime, environment } = this.#scope;
-    this.#noteActivity();
-    if (this.#hasStalled && this.#task.flush === undefined) {
-      const positions = ends.map((end) => ({ ...end, offset: this.#firstOf(end)!.offset }));
+    this.#reader.noteActivity();
+    if (this.#reader.hasStalled && this.#task.flush === undefined) {
+      const positions = ends.map((end) => ({ ...end, offset: this.#reader.firstOf(end)! }));
       await confirmMembership(this.#consumer, this.#keyed?.stamp(positions) ?? positions);
-      this.#hasStalled = false;
+      this.#reader.hasStalled = false;
     }
     if (lifetime.isClosing) throw interrupted;
     if (this.#keyed) return this.#keyed.write(call.records, ends);
@@ -304,7 +244,7 @@ class SinkRun {
     const watch = (): void => call.watch(() => this.#consumer.noteActive());
     const timer = environment.runtime.timers.after(this.#pace.intervalMs / 4, watch);
     try {
-      await this.#resultOf(this.#task.put(call.records.slice()), 'put');
+      await this.#call('put', () => this.#task.put(call.records.slice()));
     } finally {
       timer.cancel();
     }
@@ -316,28 +256,23 @@ class SinkRun {
    * permanent error, so that further restarts do not write the others again.
    */
   async #deliverNext(): Promise<void> {
-    const rewound = (this.#task.open || this.#keyed) && this.#batch.find((_, index) => this.#isRewound(index));
+    const rewound = (this.#task.open || this.#keyed) && this.#progress.firstRewound(this.#reader.batch);
     if (rewound !== undefined) {
       // The commit ends the lineage, and the restart gives `open` the id of the new topic.
-      await this.#consumer.commitSync(this.#finished((one) => partitionKey(one) === partitionKey(rewound)));
+      await this.#consumer.commitSync(this.#progress.finished((one) => partitionKey(one) === partitionKey(rewound)));
       throw new RetriableError(`the topic ${rewound.topic} was created again or truncated`);
     }
     const isSearching = this.#searchStepsLeft-- > 0;
-    if (this.#task.flush !== undefined && (isSearching || this.#failedFlushes > 0)) this.#commitAtMs = 0;
-    if (this.#keyed) await this.#retrying(() => this.#keyed?.claim(endsOf(this.#batch)));
+    const isCareful = isSearching || this.#failures > 0 || this.#nowMs() < this.#carefulUntilMs;
+    if (this.#task.flush !== undefined && isCareful) this.#requestCommit();
+    if (this.#keyed) await this.#retrying(() => this.#keyed?.claim(endsOf(this.#reader.batch)));
     const size = isSearching
       ? (this.#scope.spec.suspects as number) / searchSteps
       : Math.min(this.#task.recordsPerPut || this.#pace.size, this.#pace.unflushedMax);
-    await this.#deliver(this.#batch.slice(0, Math.max(1, Math.ceil(size) || 1)));
+    await this.#deliver(this.#reader.batch.slice(0, Math.max(1, Math.ceil(size) || 1)));
   }
 
-  #isRewound(index: number): boolean {
-    const [previous, record] = [this.#batch[Math.max(0, index - 1)]!, this.#batch[index]!];
-    if (index > 0 && previous.partition === record.partition && previous.topic === record.topic) return false;
-    return record.offset < (this.#ends.get(partitionKey(record))?.offset ?? 0n);
-  }
-
-  /** Delivers the first records of `#batch`. If one is not tolerated, those before it are delivered and committed. */
+  /** Delivers the first records of the reader's batch. If one is not tolerated, those before it are delivered and committed. */
   async #deliver(batch: readonly ConsumerRecord[]): Promise<void> {
     const { control, lifetime, context, plan, spec } = this.#scope;
     const { counters } = spec;
@@ -381,9 +316,9 @@ class SinkRun {
     // The sink may have caught the error of `errors.report`, or of an aborted call.
     if (control.hasFailed) return;
     this.#scope.count(counter.written, call.records.length);
-    for (const end of ends) this.#ends.set(partitionKey(end), end);
+    for (const end of ends) this.#progress.ends.set(partitionKey(end), end);
     for (const { topic } of ends) this.#scope.useTopic(topic);
-    this.#batch = this.#batch.slice(count);
+    this.#reader.batch = this.#reader.batch.slice(count);
     if (this.#task.flush === undefined) {
       this.#finish(ends);
       counters[counter.uncommitted] = 0;
@@ -419,6 +354,7 @@ class SinkRun {
     }
   }
 
+  /** Repeats a call after transient failures. It gives up if the sink may have dropped its records. */
   async #retrying<T>(call: (attempt: number) => Awaitable<T>): Promise<T> {
     for (let attempt = 0; ; attempt++) {
       try {
@@ -427,109 +363,74 @@ class SinkRun {
         return result;
       } catch (error) {
         if (!isRetriable(error)) throw error;
-        await this.#tolerance.backOff(error, attempt);
+        await this.#tolerance.backOff(error, this.#isInDoubt ? this.#failures++ : attempt);
+        if (this.#isInDoubt) throw interrupted;
       }
     }
   }
 
-  async #waitInGroup(delayMs: number): Promise<void> {
-    const { control, lifetime } = this.#scope;
-    const revocations = this.#revocations;
-    const untilMs = this.#nowMs() + delayMs;
-    const isInterrupted = (): boolean => lifetime.isClosing || this.#revocations !== revocations;
-    this.#isWaiting = true;
-    this.#applyPause();
-    while (!isInterrupted()) {
-      await this.#poll(control.isPaused ? idleMs : Math.max(0, Math.min(idleMs, untilMs - this.#nowMs())));
-      if (!control.isPaused && this.#nowMs() >= untilMs) break;
-    }
-    this.#isWaiting = false;
-    this.#applyPause();
-    if (isInterrupted()) throw interrupted;
-  }
-
-  async #commitPatiently(): Promise<void> {
-    try {
-      await this.#commit();
-    } catch (error) {
-      if (!isRetriable(error)) throw error;
-      await this.#tolerance.backOff(error, this.#failedFlushes++);
-      // A sink that is not replaced may still have its records, and must not collect more of them during an outage.
-      if (!this.#isInDoubt || this.#failedFlushes % (replacementsMax + 1) === 0)
-        await this.#retrying(() => this.#commit());
-    }
-  }
-
   /**
-   * It is unknown whether the sink still has the records of a failed `flush`. A new one has none, so it writes them
-   * once. The replacements end, because the first `flush` of each new sink may fail.
+   * It is unknown whether the sink still has the records of a failed call. A new sink has none, so it writes them once.
+   * A sink that remains must first write what it has, so that it does not collect the records during an outage.
    */
   async #redeliver(): Promise<void> {
-    const { plan, log } = this.#scope;
+    const { plan, log, context } = this.#scope;
+    const isReplaced = isReplacedAfter(this.#failures);
+    if (!isReplaced) await this.#retrying(() => this.#resultOf(this.#task.flush?.(), 'flush'));
+    if (Number.isInteger(Math.log2(this.#failures || 1)))
+      log.warn({}, 'delivering the records since the last flush again, because the sink does not declare keepsRecords');
     const partitions = this.#consumer.assignment();
-    if (Number.isInteger(Math.log2(this.#failedFlushes || 1)))
-      log.warn({}, 'delivering the records of a failed flush again');
     // The first unfinished record is known only with the position, which a reset may have removed.
-    for (const end of this.#ends.values()) await this.#consumer.position(end);
-    const unfinished = this.#finished((one) => this.#ends.has(partitionKey(one)));
+    for (const end of this.#progress.ends.values()) await this.#consumer.position(end);
+    const unfinished = this.#progress.finished((one) => this.#progress.ends.has(partitionKey(one)));
     await this.#close(partitions, false);
     for (const one of unfinished) this.#consumer.seek(one, one.offset);
-    this.#pipeline = await createPipeline(plan, log, this.#scope.context.warnings);
-    if (this.#failedFlushes <= replacementsMax) await this.#stopTask().then(() => this.#startTask());
+    this.#pipeline = await createPipeline(plan, log, context.warnings);
+    if (isReplaced) await this.#stopTask().then(() => this.#startTask());
     this.#isInDoubt = false;
+    this.#wasIdle = false;
     await this.#open(partitions);
   }
 
   /** Finishes the records that the sink has made durable. Its offsets count only as far as it has received records. */
   async #flush(): Promise<void> {
-    const { control, plan, spec, host, log } = this.#scope;
+    const { control, spec } = this.#scope;
     const startMs = this.#nowMs();
-    let flushed: unknown;
-    try {
-      flushed = (await this.#resultOf(this.#task.flush?.(), 'flush')) ?? [...this.#ends.values()];
-    } catch (error) {
-      const keepsRecords = plan.sink['flush.keeps.records'];
-      this.#isInDoubt = keepsRecords === false;
-      // Delivering the records again by default would make a sink that has kept them write duplicates.
-      if (keepsRecords === undefined && this.#failedFlushes === 0 && isRetriable(error))
-        log.warn({}, 'flush is repeated; if the sink has dropped its records, set flush.keeps.records=false');
-      throw error;
-    }
-    if (this.#isInDoubt) return;
-    if (this.#failedFlushes > 0) host.onEvent('delivered');
-    this.#failedFlushes = 0;
+    const flushed = (await this.#call('flush', () => this.#task.flush?.())) ?? [...this.#progress.ends.values()];
     this.#pace.noteFlush(spec.counters[counter.uncommitted] as number, this.#nowMs() - startMs);
     // Each restart would write the same records again.
     if (!(Array.isArray(flushed) && flushed.every(isOffset)))
       throw new FinalError('flush must return nothing, or an array of { topic, partition, offset }; correct the sink');
     if (control.hasFailed) return;
     for (const wanted of flushed as TopicOffset[]) {
-      const end = this.#ends.get(partitionKey(wanted));
+      const end = this.#progress.ends.get(partitionKey(wanted));
       if (end === undefined) continue;
       const offset = wanted.offset < end.offset ? BigInt(wanted.offset) : end.offset;
       // The end may be that of a replaced topic.
-      if (offset <= (this.#firstOf(end)?.offset ?? offset)) this.#finish([{ ...end, offset }]);
+      if (offset <= (this.#reader.firstOf(end) ?? offset)) this.#finish([{ ...end, offset }]);
     }
   }
 
   async #uncommitted(): Promise<TopicOffset[]> {
-    const offsets = (await this.#keyed?.committable(this.#finished())) ?? this.#finished();
+    const offsets = (await this.#keyed?.committable(this.#progress.finished())) ?? this.#progress.finished();
     return offsets.filter((one) => one.offset !== this.#consumer.knownCommitted(one));
   }
 
   /** Throws the errors of the sink. A commit that the group refuses for now is repeated later. */
   async #commit(): Promise<void> {
-    const { control, plan, spec, log } = this.#scope;
+    const { control, plan, spec, host, log } = this.#scope;
     this.#scheduleCommit();
-    const isUnfinished = (end: TopicOffset): boolean =>
-      (this.#consumer.progressOf(end)?.toCommit?.offset ?? -1n) < end.offset;
     // After a failure, it is unknown which of its records a buffering sink still has.
-    const mustFlush = !control.hasFailed && [...this.#ends.values()].some(isUnfinished);
+    const mustFlush = !control.hasFailed && this.#progress.hasUnconfirmed;
     if (mustFlush) await this.#flush();
     if (control.hasFailed && this.#task.flush !== undefined) return;
     const offsets = await this.#uncommitted();
-    const isHolding = mustFlush && offsets.length === 0 && this.#task.flush !== undefined;
-    spec.counters[counter.holdMs] = isHolding ? plan.sink['standstill.hold.timeout.ms'] : 0;
+    if (mustFlush && this.#failures > 0 && (this.#wasIdle || offsets.length > 0)) {
+      this.#failures = 0;
+      host.onEvent('delivered');
+    }
+    host.onWaiting(this.#progress.waiting(this.#wasIdle), plan.sink['standstill.hold.timeout.ms']);
+    this.#wasIdle = false;
     if (offsets.length === 0) return this.#scope.count(counter.settled, Number(mustFlush));
     if (!control.hasFailed) spec.counters[counter.uncommitted] = 0;
     try {
@@ -549,7 +450,7 @@ class SinkRun {
   }
 
   async #open(partitions: readonly TopicPartition[]): Promise<void> {
-    this.#applyPause();
+    this.#reader.applyPause();
     const { lifetime, client, plan, environment } = this.#scope;
     if (partitions.length === 0 || lifetime.isClosing || !(this.#task.open || this.#keyed)) return;
     // The consumer's user may describe its topics, whereas the worker's user may have no access to them.
@@ -569,22 +470,29 @@ class SinkRun {
 
   async #close(partitions: readonly TopicPartition[], mayCommit: boolean): Promise<void> {
     if (partitions.length === 0) return;
-    this.#revocations++;
-    this.#unread();
+    this.#reader.onRevoked();
     try {
       if (mayCommit && !this.#isInDoubt) await this.#commit();
     } catch (err) {
       if (!isRetriable(err)) throw err;
       this.#scope.log.warn({ err }, 'the sink could not flush; the records since the last commit will be read again');
     } finally {
-      for (const one of partitions) this.#ends.delete(partitionKey(one));
+      for (const one of partitions) this.#progress.ends.delete(partitionKey(one));
       this.#keyed?.close(partitions);
     }
     await this.#resultOf(this.#task.close?.(structuredClone(partitions)), 'close');
   }
 
+  readonly #requestCommit = (): void => {
+    this.#commitAtMs = 0;
+  };
+
   #scheduleCommit(): void {
-    this.#commitAtMs = this.#nowMs() + this.#scope.environment.settings['offset.flush.interval.ms'];
+    this.#commitAtMs = this.#nowMs() + this.#commitIntervalMs;
+  }
+
+  get #commitIntervalMs(): number {
+    return this.#scope.environment.settings['offset.flush.interval.ms'];
   }
 
   #nowMs(): number {

@@ -114,7 +114,7 @@ export class Supervisor implements RunningTask {
       counters[counter.uncommitted] = 0;
       const before = [...counters];
       const startMs = clock.monotonicMs();
-      const failure = await this.#runOnce(suspects);
+      const failure = await this.#runOnce(suspects, watch);
       if (this.#lifetime.isClosing && failure !== undefined)
         log.warn({ err: failure.error }, 'the task failed as it stopped');
       if (this.#lifetime.isClosing || failure === undefined) continue;
@@ -165,7 +165,7 @@ export class Supervisor implements RunningTask {
     return watch;
   }
 
-  async #runOnce(suspects: number): Promise<TaskFailure | undefined> {
+  async #runOnce(suspects: number, watch: Standstill): Promise<TaskFailure | undefined> {
     const { store, log, environment } = this.#parts;
     const assignment = this.#assignment;
     // An abandoned run must affect neither the status nor the offsets of its successor.
@@ -178,6 +178,7 @@ export class Supervisor implements RunningTask {
       log: (level, fields, message) => log[level]({ ...fields }, message),
       onEvent: (event) => void (isCurrent && this.#onEvent(event)),
       onRetry: (trace) => void (isCurrent && this.#onRetry(trace)),
+      onWaiting: (partitions, holdMs) => void (isCurrent && watch.setWaiting(partitions, holdMs)),
       onTopic: (topic) => void (isCurrent && assignment.onTopic(topic)),
       onGauge: (name, value) => void (isCurrent && this.gauges.set(name, value)),
       confirm: async () => assignment.confirm?.(),

@@ -32,8 +32,6 @@ export const counter = {
   settled: 10,
   /** Rounds of a sink's loop in which no record waited. */
   idleRounds: 11,
-  /** How long a sink may hold its records. It is positive only if the last `flush` has advanced no offset. */
-  holdMs: 12,
 } as const;
 
 /** What a thread needs to run a task. */
@@ -51,12 +49,22 @@ export interface TaskSpec {
 /** `started` and `paused` confirm the task's state. `delivered` is the first success after a start or retry. */
 export type TaskEvent = 'started' | 'paused' | 'delivered';
 
+/** A partition of a sink whose records wait at a commit. */
+export interface WaitingPartition {
+  /** Names the partition and its offset, so it changes when the partition advances. */
+  readonly place: string;
+  /** Whether the sink has received the records. */
+  readonly isHeld: boolean;
+}
+
 /** What a task asks of the main thread. Arguments and results can be copied between threads. */
 export interface TaskHost {
   log(level: keyof ClientLogger, fields: object, message: string): void;
   onEvent(event: TaskEvent): void;
   /** The task repeats a call after a transient failure. */
   onRetry(trace: string): void;
+  /** `holdMs` is how long the sink may hold records. */
+  onWaiting(partitions: readonly WaitingPartition[], holdMs: number): void;
   onTopic(topic: string): void;
   onGauge(name: string, value: number): void;
   confirm(): Promise<void>;

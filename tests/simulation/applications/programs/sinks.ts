@@ -29,8 +29,6 @@ export async function sinkProgram(program: Program): Promise<void> {
       'errors.deadletterqueue.topic.name': 'dead',
       'errors.deadletterqueue.context.headers.enable': 'true',
     }),
-    // The manual requires this setting for a sink that drops its records.
-    ...program.some({ 'flush.keeps.records': 'false' }, sink.flush === 'keeps it until it is written' ? 0.5 : 1),
     ...pipelines.config,
   };
   await tasks.configure({}, config, (life) => ({
@@ -74,6 +72,7 @@ class Sink {
   readonly #inputs: Inputs;
   readonly #pipelines: Pipelines;
   readonly #bodies: Record<'put' | 'flush' | 'others', Body>;
+  readonly #keepsRecords: boolean;
   #reportsLeft: number;
   #failuresLeft = 5;
 
@@ -83,6 +82,7 @@ class Sink {
     this.#inputs = inputs;
     this.#pipelines = pipelines;
     this.flush = tasks.mood === 'careless' && program.chance(0.5) ? program.pick(flushes) : undefined;
+    this.#keepsRecords = this.flush === 'keeps it until it is written' && program.chance(0.5);
     this.#reportsLeft = tasks.mood === 'careless' ? program.pick([0, 2]) : 0;
     const others = tasks.body('start, open, idle, close or stop', { except: ['returns nothing'] });
     this.#bodies = { put: tasks.body('put'), flush: tasks.body('flush', { except: ['returns nothing'] }), others };
@@ -102,12 +102,13 @@ class Sink {
     return other(undefined, {
       put: (records) => this.#put(life, context, records, this.flush && buffer),
       ...(this.flush && { flush: () => this.#flush(buffer) as undefined }),
+      ...(this.#keepsRecords && { keepsRecords: true }),
       ...(this.#tasks.mood === 'busy' && { recordsPerPut: 1 }),
       ...program.some({
         isRepeatable: true,
         open: (partitions: unknown) => other(partitions, undefined),
         close,
-        idle: () => other(undefined, undefined),
+        idle: () => other(this.#writeEarly('idle', buffer), undefined),
         stop: () => other(undefined, undefined),
       }),
     });
@@ -130,6 +131,7 @@ class Sink {
       if (!life.isStopped && !(this.#reportsLeft > 0 && program.chance(0.2))) accepted.push(input);
       else this.#report(life, context, record, input);
     }
+    if (buffer) this.#writeEarly('put', buffer);
     this.#tasks.spoil('sink', records);
     await this.#bodies.put([records], undefined, (isOk) => {
       if (isOk && buffer) buffer.push(...accepted);
@@ -168,6 +170,18 @@ class Sink {
       errors.report(record, new Error('refused'));
     } catch (error) {
       if (program.chance(0.5)) throw error;
+    }
+  }
+
+  /** Sometimes writes the buffer outside of `flush`. Without `keepsRecords`, a failure loses it. */
+  #writeEarly(method: string, buffer: Input[]): void {
+    const { program, connect } = this.#tasks;
+    if (buffer.length === 0 || this.flush === 'returns offsets' || !program.chance(0.3)) return;
+    if (program.chance(0.5) || this.#failuresLeft-- <= 0) this.#write(buffer.splice(0));
+    else {
+      if (!this.#keepsRecords) buffer.length = 0;
+      program.note(`  ${method} fails to write its buffer`);
+      throw new connect.RetriableError('try again');
     }
   }
 
