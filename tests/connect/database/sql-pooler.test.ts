@@ -65,7 +65,17 @@ it('the polling source reads the same values on every connection', async () => {
     ...{ query: 'SELECT * FROM samples', mode: 'bulk', 'poll.interval.ms': '20', 'batch.max.rows': '2' },
   });
   for (const { value } of await stage.read('polled', 15))
-    expect(json(value)).toMatchObject({ at: 0, data: 'YWI=', span: 'P1D', part: 1 / 3 });
+    expect(json(value)).toMatchObject({ at: '1970-01-01T00:00:00Z', data: 'YWI=', span: 'P1D', part: 1 / 3 });
+  await expectUnnoticed();
+});
+
+it('the polling source waits for a transaction on another connection', async () => {
+  await query('CREATE TABLE copy.raced (id serial PRIMARY KEY)');
+  const settings = { ...connection(), 'table.whitelist': 'raced', mode: 'incrementing', 'poll.interval.ms': '20' };
+  await stage.start({ name: 'raced', 'connector.class': 'SqlSource', ...settings });
+  const insert = 'INSERT INTO copy.raced DEFAULT VALUES';
+  await Promise.all([query(`${insert}; SELECT pg_sleep(1)`), query(`SELECT pg_sleep(0.3); ${insert}`)]);
+  expect((await stage.read('raced', 2)).map(({ value }) => json(value).id)).toEqual([1, 2]);
   await expectUnnoticed();
 });
 

@@ -6,6 +6,8 @@ import { type Json, json, Stage } from './stage.ts';
 
 type Settings = Record<string, string>;
 
+const tablesToRepair = (failure = ''): string[] => /run naru repair \w+ ([\w.]+)/.exec(failure)?.slice(1) ?? [];
+
 describe.for(products)('the polling source for $product', ({ product, start, types }) => {
   const stage = new Stage(start);
   const run = async (...statements: string[]): Promise<void> => {
@@ -27,13 +29,13 @@ describe.for(products)('the polling source for $product', ({ product, start, typ
   it('reads the common types, and all rows at every poll with mode=bulk', async () => {
     await run(
       `CREATE TABLE typed (n bigint, d decimal(6,2), f double precision, "a ""b?" text, b ${types.bytes}, day date,
-        t time, at ${types.timestamp}, absent int)`,
+        t time(3), at ${types.timestamp}, absent int)`,
       `INSERT INTO typed VALUES (9223372036854775807, 12.5, 0.1, 'größe', 'AB', '2024-02-29', '12:34:56',
         '2024-02-29 12:34:56.789', NULL)`,
     );
     await poll('typed', { mode: 'bulk', 'topic.prefix': 'db-' });
     const d = product === 'SQLite' ? 12.5 : 'BOI=';
-    const times = { day: 19_782, t: 45_296_000, at: 1_709_210_096_789 };
+    const times = { day: 19_782, t: 45_296_000, at: '2024-02-29T12:34:56.789Z' };
     const row = { n: 2n ** 63n - 1n, d, f: 0.1, 'a "b?': 'größe', b: 'QUI=', ...times, absent: null };
     expect((await values('db-typed', 2)).slice(0, 2)).toEqual([row, row]);
   });
@@ -54,8 +56,8 @@ describe.for(products)('the polling source for $product', ({ product, start, typ
     await stage.until(() => stage.worker.logs().includes('the ids of counted end before the stored offset'));
   });
 
-  it('warns of a table that was created again with more rows, until it is repaired', async () => {
-    const { notes, warnings, untilWarned, untilQuiet, repaired } = repairStage(stage);
+  it('stops at a table that was created again with more rows, until it is repaired', async () => {
+    const { notes, warnings, untilQuiet, repaired } = repairStage(stage);
     const create = 'CREATE TABLE anew (id int PRIMARY KEY, v int)';
     await run(create, 'INSERT INTO anew VALUES (1, 0)');
     await poll('anew', { mode: 'incrementing' });
@@ -65,14 +67,32 @@ describe.for(products)('the polling source for $product', ({ product, start, typ
     await stage.stopTasks();
     expect(await warnings('anew')).toEqual([]);
     await run('DROP TABLE anew', create, 'INSERT INTO anew VALUES (1, 7), (2, 7), (3, 7)');
-    await poll('anew', { mode: 'incrementing' });
-    const { repair = [] } = await untilWarned('anew', /anew may lack rows/);
-    await stage.stopTasks();
-    await notes('anew').request(repair, false);
+    const failure = await stage.failureOf(await poll('anew', { mode: 'incrementing' }));
+    await notes('anew').request(tablesToRepair(failure), false);
     await poll('anew', { mode: 'incrementing' });
     expect(await repaired('anew')).toEqual([1, 2, 3].map((id) => ({ id, v: 7 })));
     await untilQuiet('anew');
   });
+
+  it('stops at a row behind the offset, until the table is repaired', async () => {
+    const { notes, repaired } = repairStage(stage);
+    await run('CREATE TABLE late (id int PRIMARY KEY)', 'INSERT INTO late VALUES (1), (3)');
+    const task = await poll('late', { mode: 'incrementing' });
+    await ids('late', 2);
+    await run('INSERT INTO late VALUES (2)');
+    await notes('late').request(tablesToRepair(await stage.failureOf(task)), false);
+    await poll('late', { mode: 'incrementing' });
+    expect(await repaired('late')).toEqual([1, 2, 3].map((id) => ({ id })));
+  });
+
+  if (product !== 'SQLite')
+    it('reads a row that commits after a row with a higher id', async () => {
+      await run(`CREATE TABLE raced (id ${types.serial} PRIMARY KEY, v int)`);
+      await poll('raced', { mode: 'incrementing' });
+      const [insert, pause] = ['INSERT INTO raced (v) VALUES (0)', product === 'PostgreSQL' ? 'pg_sleep' : 'SLEEP'];
+      await Promise.all([run(`BEGIN; ${insert}; SELECT ${pause}(1); COMMIT`), run(`SELECT ${pause}(0.3); ${insert}`)]);
+      expect(await ids('raced', 2)).toEqual([1, 2]);
+    });
 
   it.for(['timestamp', 'timestamp+incrementing'])('finds updates and equal times with mode=%s', async (mode) => {
     const name = `${mode.replace('+', '_')}_rows`;

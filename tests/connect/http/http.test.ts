@@ -132,9 +132,9 @@ describe('HttpSource', { timeout: 120_000 }, () => {
   });
 
   it.for([
-    ['fail', ['"Müller"', '"end"'], 0],
-    ['warn', ['"Müller"', '"M\ufffdller"', '"end"'], 1],
-  ] as const)('uses the declared charset, and handles invalid text with %s', async ([mode, values, gaps]) => {
+    ['fail', ['"Müller"', '"end"']],
+    ['allow', ['"Müller"', '"M\ufffdller"', '"end"']],
+  ] as const)('uses the declared charset, and handles invalid text with %s', async ([mode, values]) => {
     const latin1 = Buffer.from('"Müller"', 'latin1');
     const declared = { 'content-type': 'application/json; charset=ISO-8859-1' };
     const replies: Reply[] = [
@@ -144,10 +144,8 @@ describe('HttpSource', { timeout: 120_000 }, () => {
     ];
     const { url } = await serve((_, index) => replies[index] ?? [200]);
     const config = { 'http.url': url, 'poll.interval.ms': '20', 'errors.tolerance': 'all' };
-    const task = await start('HttpSource', mode, mode === 'fail' ? config : { ...config, 'lossy.conversions': mode });
+    await start('HttpSource', mode, mode === 'fail' ? config : { ...config, 'lossy.conversions': mode });
     await soon(() => readValues(cluster.client, mode)).toEqual(values);
-    await task.stop();
-    expect((await worker.worker.notes(mode).read()).warnings).toHaveLength(gaps);
   });
 
   it('writes every response if there are no offsets', async () => {

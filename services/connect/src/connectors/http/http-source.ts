@@ -1,7 +1,7 @@
 import { type SourceConnector, type SourceContext, type SourceItem, source } from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
-import { gapHandler, lossSetting } from '../../data/loss.ts';
+import { lossHandler, lossSetting } from '../../data/loss.ts';
 import { type BodyRecord, bodySettings, plainText, pointerSetting, recordsOf, valueAt } from './body.ts';
 import { Endpoint, endpointProblems, endpointSettings, headerPrefix } from './endpoint.ts';
 import { fillTemplate, placeholdersOf } from './url-template.ts';
@@ -15,7 +15,7 @@ const settings = {
   },
   'http.initial.offset': { type: 'string', default: '', doc: 'The offset of the first request.' },
   'poll.interval.ms': { type: 'int', default: 5_000, min: 1, doc: 'The pause after a poll without a new offset.' },
-  'lossy.conversions': { ...lossSetting['lossy.conversions'], default: 'fail' },
+  ...lossSetting,
   ...endpointSettings,
 } as const satisfies PluginSettings;
 
@@ -44,10 +44,7 @@ function hasOffsets(config: Config): boolean {
 
 async function* read(context: SourceContext<Config>): AsyncGenerator<SourceItem[]> {
   const { config, offsets, errors, clock } = context;
-  const onLoss = gapHandler(config['lossy.conversions'], context, {
-    id: 'replaced',
-    message: 'characters were replaced',
-  });
+  const onLoss = lossHandler(config['lossy.conversions'], context.log);
   const endpoint = new Endpoint(context);
   let offset = offsets.get(partition)?.offset?.toString();
   try {

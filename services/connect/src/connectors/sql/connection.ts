@@ -16,7 +16,7 @@ export const zoneSetting = {
   refuse: (zone: string): string | undefined => problemOf(() => new TimeZone(zone)),
 };
 
-export const connectionSettings = {
+const addressSettings = {
   'connection.url': {
     type: 'string',
     required: true,
@@ -30,7 +30,17 @@ export const connectionSettings = {
   'db.timezone': zoneSetting,
 } as const satisfies PluginSettings;
 
-type Config = PluginConfig<typeof connectionSettings>;
+export const connectionSettings = {
+  ...addressSettings,
+  'query.timeout.ms': {
+    type: 'int',
+    default: 120_000,
+    min: -1,
+    doc: 'How long the server may be silent during a statement before the connector reconnects. 0 or -1 is no limit.',
+  },
+} as const satisfies PluginSettings;
+
+type Config = PluginConfig<typeof addressSettings>;
 
 /** What replaces the date 0000-00-00, by the parameter `zeroDateTimeBehavior`. */
 type ZeroDate = string | null | undefined;
@@ -131,6 +141,7 @@ export function warnOfUnusedParameters(config: Config, log: ClientLogger): void 
   if (parameters.length > 0) log.warn({ parameters }, 'these parameters of connection.url have no effect');
 }
 
+/** Without `query.timeout.ms`, statements have no time limit. */
 export function openDatabase(config: Config, access: 'read' | 'write', signal: AbortSignal): Promise<Database> {
   const address = parseUrl(config['connection.url']);
   if (address.product === 'sqlite') return openSqlite(address.path, access === 'read');
@@ -139,6 +150,8 @@ export function openDatabase(config: Config, access: 'read' | 'write', signal: A
     user: address.login.user ?? (config['connection.user'] || config['connection.username']),
     password: address.login.password ?? config['connection.password'],
   };
-  if (address.product === 'mysql') return openMysql(login, address.retrievesKey, signal);
-  return openPostgresql({ ...login, database: login.database || (login.user ?? '') }, address.searchPath, signal);
+  const { 'query.timeout.ms': timeoutMs = 0 } = config as Partial<PluginConfig<typeof connectionSettings>>;
+  const use = { signal, timeoutMs: Math.max(0, timeoutMs), isReader: access === 'read' };
+  if (address.product === 'mysql') return openMysql(login, address.retrievesKey, use);
+  return openPostgresql({ ...login, database: login.database || (login.user ?? '') }, address.searchPath, use);
 }

@@ -22,7 +22,7 @@ export type Kind =
 
 export interface SqlType {
   readonly kind: Kind;
-  /** The fixed scale of a decimal. */
+  /** The fixed scale of a decimal, or the digits of a time's fraction if they are known. */
   readonly scale?: number | undefined;
   readonly precision?: number | undefined;
   /** MySQL's `BIGINT UNSIGNED` exceeds an `int64`, and its `TIME` exceeds a day. */

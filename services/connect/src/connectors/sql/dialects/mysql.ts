@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import type mysql from 'mysql2';
 import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts';
 import { loadDriver } from '../../driver.ts';
@@ -13,7 +14,7 @@ import {
   type Rows,
   UniqueError,
 } from '../database.ts';
-import { batchesOf, timeText } from './common.ts';
+import { answered, batchesOf, timeText, type Use } from './common.ts';
 import { constraintsOf } from './mysql-constraints.ts';
 import {
   columnsSql,
@@ -69,7 +70,10 @@ const dialect: Omit<Dialect, 'typeName' | 'hasNegativeZero'> = {
   now: 'SELECT UNIX_TIMESTAMP()',
 };
 
-const serverSql = `SELECT VERSION(), TIME_FORMAT(TIMEDIFF(NOW(), UTC_TIMESTAMP()), '%H:%i'), MIN(collation_name)
+const offsetSql = (days: number): string => `TIME_FORMAT(TIMEDIFF(FROM_UNIXTIME(UNIX_TIMESTAMP() + ${days} * 86400),
+  UTC_TIMESTAMP() + INTERVAL ${days} DAY), '%H:%i')`;
+/** A zone that equals UTC today is given by its offset in the other season. */
+const serverSql = `SELECT VERSION(), COALESCE(NULLIF(${offsetSql(0)}, '00:00'), ${offsetSql(183)}), MIN(collation_name)
   FROM information_schema.collations WHERE collation_name IN ('utf8mb4_0900_bin', 'utf8mb4_nopad_bin')`;
 const keySettingsSql = `SHOW VARIABLES WHERE Value = 'ON'
   AND Variable_name IN ('sql_require_primary_key', 'sql_generate_invisible_primary_key', 'innodb_force_primary_key')`;
@@ -79,7 +83,7 @@ const sessionSql = `SET time_zone = '+00:00', autocommit = 1,
 
 /** Unusable column names, and too large rows. */
 const definitions = new Set([1060, 1110, 1117, 1118, 1166]);
-const denials = new Set([1044, 1142]);
+const denials = new Set([1044, 1142, 1227]);
 /** Invalid values without an SQLSTATE of their own. */
 const refusals = new Set([1265, 1300, 1366, 1525, 3819, 3854, 3988, 6136]);
 /** A full disk, a lack of memory or connections, a lock timeout, a read-only server, a killed query or connection. */
@@ -107,6 +111,13 @@ interface Session {
   readonly timeZone: string;
 }
 
+const socketOf = (connection: mysql.Connection): Socket => (connection as unknown as { stream: Socket }).stream;
+
+function columnOf(field: mysql.FieldPacket): Rows['columns'][number] {
+  const column = resultColumn(field);
+  return column.kind.startsWith('time') ? { ...column, scale: field.decimals } : column;
+}
+
 async function connect(login: Login, allowPublicKeyRetrieval: boolean): Promise<Session> {
   const driver = (await loadDriver<{ default: typeof mysql }>('mysql2')).default;
   const { host, port, database, user = '', password = '', sslmode } = login;
@@ -121,10 +132,13 @@ async function connect(login: Login, allowPublicKeyRetrieval: boolean): Promise<
   // The error of an idle session is reported by its next statement.
   connection.on('error', () => {});
   try {
-    const [rows] = await connection.promise().query(serverSql);
+    await connection.promise().connect();
+    const query = (sql: string) =>
+      answered(socketOf(connection), connectTimeoutMs, connection.promise().query<mysql.RowDataPacket[]>(sql));
+    const [rows] = await query(serverSql);
     const [version = '', offset = '', collation] = (rows as unknown as string[][])[0]!;
-    await connection.promise().query(sessionSql);
-    const [keySettings] = await connection.promise().query<mysql.RowDataPacket[]>(keySettingsSql);
+    await query(sessionSql);
+    const [keySettings] = await query(keySettingsSql);
     const flavor = {
       exactCollation: collation,
       isMariaDb: version.includes('MariaDB'),
@@ -146,21 +160,17 @@ const bound = (values: readonly unknown[]) =>
 export async function openMysql(
   login: Login,
   allowPublicKeyRetrieval: boolean,
-  signal: AbortSignal,
+  { signal, timeoutMs }: Use,
 ): Promise<Database> {
   const { connection, flavor, timeZone } = await connect(login, allowPublicKeyRetrieval);
   const promises = connection.promise();
   // Unlike the driver's own `destroy`, an error of the socket also fails the statement that is running.
-  const { stream: socket } = connection as unknown as { stream: { destroy(error: Error): void } };
-  const destroy = (): void => socket.destroy(new Error('the session was closed'));
+  const destroy = (): void => void socketOf(connection).destroy(new Error('the session was closed'));
   signal.addEventListener('abort', destroy);
-  const query = async <Result>(sql: string, values?: readonly unknown[]): Promise<Result> => {
-    try {
-      return (await (values ? promises.execute(sql, bound(values)) : promises.query(sql)))[0] as Result;
-    } catch (error) {
-      throw failure(error);
-    }
-  };
+  const awaited = <T>(answer: Promise<T>): Promise<T> =>
+    answered(socketOf(connection), timeoutMs, answer).catch((error) => Promise.reject(failure(error)));
+  const query = async <Result>(sql: string, values?: readonly unknown[]): Promise<Result> =>
+    (await awaited(values ? promises.execute(sql, bound(values)) : promises.query(sql)))[0] as Result;
   return {
     dialect: {
       ...dialect,
@@ -172,11 +182,7 @@ export async function openMysql(
     constraints: constraintsOf(flavor, query),
     timeZone,
     set: (setting) => query(`SET ${setting}`),
-    describe: (sql) =>
-      promises.query(sql).then(
-        ([, fields]) => fields.map(resultColumn),
-        (error) => Promise.reject(failure(error)),
-      ),
+    describe: async (sql) => (await awaited(promises.query(sql)))[1].map(columnOf),
     run: async (sql, values) => (await query<mysql.ResultSetHeader>(sql, values)).affectedRows,
     select: query,
     async *stream(sql, values, batchRows) {
@@ -187,13 +193,15 @@ export async function openMysql(
       const fail = (error: Error): void => void result.destroy(error);
       connection.on('error', fail);
       result.on('fields', (fields: mysql.FieldPacket[]) => {
-        columns = fields.map(resultColumn);
+        columns = fields.map(columnOf);
       });
+      const batches = batchesOf<unknown[]>(result, batchRows);
       try {
-        for await (const rows of batchesOf<unknown[]>(result, batchRows)) yield { columns, rows };
-      } catch (error) {
-        throw failure(error);
+        // The time limit does not apply while the caller has a batch.
+        for (let next = await awaited(batches.next()); !next.done; next = await awaited(batches.next()))
+          yield { columns, rows: next.value };
       } finally {
+        await batches.return(undefined);
         connection.off('error', fail);
       }
     },

@@ -1,5 +1,7 @@
+import type { Socket } from 'node:net';
 import type pg from 'pg';
 import { formatSettings } from '../../postgres/client.ts';
+import { answered } from './common.ts';
 
 /**
  * Runs each statement in a transaction that makes its own settings. A pooler may give the server's session to another
@@ -8,12 +10,19 @@ import { formatSettings } from '../../postgres/client.ts';
 export class StatelessSession {
   readonly #client: pg.Client;
   readonly #types: pg.CustomTypesConfig;
+  readonly #timeoutMs: number;
   #prelude = formatSettings.map((setting) => `SET LOCAL ${setting};`).join(' ');
   #isInTransaction = false;
 
-  constructor(client: pg.Client, types: pg.CustomTypesConfig) {
+  constructor(client: pg.Client, types: pg.CustomTypesConfig, timeoutMs: number) {
+    this.#timeoutMs = timeoutMs;
     this.#client = client;
     this.#types = types;
+  }
+
+  /** Applies the time limit to a call of the client. */
+  answered<T>(answer: Promise<T>): Promise<T> {
+    return answered(this.#client.connection.stream as Socket, this.#timeoutMs, answer);
   }
 
   /** Adds a statement to the start of all later transactions. */
@@ -47,7 +56,9 @@ export class StatelessSession {
   }
 
   async #send(text: string, values: readonly unknown[] = []): Promise<pg.QueryArrayResult> {
-    const results = await this.#client.query({ text, values: [...values], rowMode: 'array', types: this.#types });
+    const results = await this.answered(
+      this.#client.query({ text, values: [...values], rowMode: 'array', types: this.#types }),
+    );
     return [results].flat().at(-1)!;
   }
 }

@@ -10,12 +10,16 @@ import {
   NullError,
   PrivilegeError,
   quoteTable,
+  type Rows,
   UniqueError,
 } from '../database.ts';
-import { onConflict, quoted, timeText } from './common.ts';
+import { onConflict, quoted, timeText, type Use } from './common.ts';
 import { constraintsOf } from './postgresql-constraints.ts';
 import { StatelessSession } from './postgresql-session.ts';
 import { columnsSql, oids, resultColumn, tableColumn, typeName } from './postgresql-types.ts';
+
+/** Marks the sessions that write nothing, so that polling need not wait for their transactions. */
+export const readerName = 'naru-connect-reader';
 
 const dialect: Dialect = {
   quote: (name) => quoted(name, '"', Buffer.byteLength(name) > 63),
@@ -88,17 +92,26 @@ async function publicationOfNewTables(select: Database['select'], schema?: strin
   return names[0]?.toString();
 }
 
+function columnOf(field: pg.FieldDef): Rows['columns'][number] {
+  const column = resultColumn(field);
+  const hasDigits = column.kind.startsWith('time') && field.dataTypeModifier >= 0;
+  return hasDigits ? { ...column, scale: field.dataTypeModifier } : column;
+}
+
 export async function openPostgresql(
   login: Login,
   searchPath: string | undefined,
-  signal: AbortSignal,
+  { signal, timeoutMs, isReader }: Use,
 ): Promise<Database> {
   const parsers = new Map<number, (text: string) => unknown>([[oids.bytes, parseBytes]]);
   const getTypeParser = (oid: number) => parsers.get(oid) ?? String;
-  const client = await connect(login, signal, {}, []);
-  const session = new StatelessSession(client, { getTypeParser } as pg.CustomTypesConfig);
+  const client = await connect(login, signal, isReader ? { application_name: readerName } : {}, []);
+  const session = new StatelessSession(client, { getTypeParser } as pg.CustomTypesConfig, timeoutMs);
   const query = (text: string, values?: readonly unknown[]) => session.query(text, values).catch(fail);
-  const { moneyScale, timeZone } = await readDefaults(client).catch(fail);
+  const { moneyScale, timeZone } = await session.answered(readDefaults(client)).catch(fail);
+  // The server would continue a statement that has been given up, beside each of its repetitions.
+  if (timeoutMs > 0 && (await query("SELECT current_setting('statement_timeout')")).rows[0]?.[0] === '0')
+    session.beginWith(`SET LOCAL statement_timeout = ${Math.min(2 * timeoutMs, 2 ** 31 - 1)}`);
   // The locale of the session has two decimal places.
   if (moneyScale !== 2) {
     session.beginWith('SET LOCAL lc_monetary TO DEFAULT');
@@ -116,7 +129,7 @@ export async function openPostgresql(
       // A missing privilege is reported here, and not as the failure of another statement.
       return query('SELECT 1');
     },
-    describe: async (sql) => (await query(sql)).fields.map(resultColumn),
+    describe: async (sql) => (await query(sql)).fields.map(columnOf),
     run: async (sql, values) => (await query(sql, values)).rowCount ?? 0,
     select,
     async *stream(sql, values, batchRows) {
@@ -125,7 +138,7 @@ export async function openPostgresql(
       for (let count = batchRows; count === batchRows; ) {
         const { fields, rows } = await query(`FETCH ${batchRows} FROM result`);
         count = rows.length;
-        if (count > 0) yield { columns: fields.map(resultColumn), rows };
+        if (count > 0) yield { columns: fields.map(columnOf), rows };
       }
       await query('COMMIT');
     },
@@ -135,6 +148,6 @@ export async function openPostgresql(
       return rows.map((row) => tableColumn(row, moneyScale));
     },
     publicationOfNewTables: (schema) => publicationOfNewTables(select, schema),
-    close: () => client.end(),
+    close: () => session.answered(client.end()),
   };
 }

@@ -9,6 +9,7 @@ import {
   ForeignKeyError,
   type Kind,
   NullError,
+  type SqlType,
   type TableColumn,
   UniqueError,
 } from '../database.ts';
@@ -116,7 +117,7 @@ export async function openSqlite(path: string, readOnly: boolean): Promise<Datab
         const result = statement.iterate(...bound(values)) as unknown as Iterable<unknown[]>;
         for await (const rows of batchesOf(result, batchRows))
           yield {
-            columns: statement.columns().map(({ name, type }, i) => ({ name, kind: kindOf(type, rows, i) })),
+            columns: statement.columns().map(({ name, type }, i) => ({ name, ...typeOf(type, rows, i) })),
             rows,
           };
       } catch (error) {
@@ -146,6 +147,12 @@ function affinityOf(declared: string): ColumnType {
   const kind = declaredKinds.find(([pattern]) => pattern.test(declared))?.[1];
   if (kind === 'bytes' || declared === '' || declared === 'ANY') return { kind: 'other' };
   return kind === 'string' ? { kind } : { kind: 'affinity', bits: kind === 'double' ? undefined : 63 };
+}
+
+/** A time has the digits that its column declares, although SQLite does not enforce them. */
+function typeOf(declared: string | null, rows: readonly unknown[][], index: number): SqlType {
+  const [kind, digits] = [kindOf(declared, rows, index), /\((\d)\)/.exec(declared ?? '')?.[1]];
+  return kind.startsWith('time') && digits ? { kind, scale: Number(digits) } : { kind };
 }
 
 /** An expression or a column without a known type has the type of its values. */

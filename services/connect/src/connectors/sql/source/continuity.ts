@@ -1,12 +1,34 @@
 // An offset is valid only for the table that it was read from. A new table of that name can use the same ids again.
 import { createHash } from 'node:crypto';
 import type { SourceFields } from '../../../api/record.ts';
-import { type Database, quoteTable, type TableName } from '../database.ts';
+import type { Address } from '../connection.ts';
+import { type Database, PrivilegeError, quoteTable, type TableName } from '../database.ts';
 
 /** Returns the number of a table in PostgreSQL. The other databases have none that outlasts `ALTER TABLE`. */
 export async function tableId(database: Database, table: TableName): Promise<string | null> {
   const sql = `SELECT oid::text FROM pg_class WHERE oid = to_regclass($1) AND relkind IN ('r', 'p')`;
   return (await database.select(sql, [quoteTable(database.dialect, table)]))[0]?.[0]?.toString() ?? null;
+}
+
+/** Returns a text that changes when a table is truncated or created again, but also with some other DDL. */
+export async function storageOf(
+  { select, dialect }: Database,
+  { product }: Address,
+  table: TableName,
+): Promise<string> {
+  if (product === 'sqlite') return String(await select('PRAGMA schema_version'));
+  if (product === 'postgresql') {
+    const sql = `SELECT sum(relfilenode::bigint) FROM pg_class
+      WHERE oid = to_regclass($1) OR oid IN (SELECT inhrelid FROM pg_inherits WHERE inhparent = to_regclass($1))`;
+    return String(await select(sql, [quoteTable(dialect, table)]));
+  }
+  const catalog = await select(`SELECT table_name FROM information_schema.tables
+    WHERE table_schema = 'information_schema' AND table_name IN ('INNODB_TABLES', 'INNODB_SYS_TABLES')`);
+  if (catalog.length === 0) return '';
+  const sql = `SELECT table_id FROM information_schema.${catalog[0]} WHERE name = ?`;
+  return select(sql, [`${table.schema}/${table.name}`]).then(String, (error) =>
+    error instanceof PrivilegeError ? '' : Promise.reject(error),
+  );
 }
 
 /** Returns the fields of an offset by which its row is recognized, even after a column has been added. */

@@ -29,9 +29,18 @@ export const settings = {
   },
   'timestamp.delay.interval.ms': {
     type: 'int',
-    default: 0,
     min: 0,
-    doc: 'The age at which a row is read. It must exceed the duration of the transactions that write the table.',
+    doc: 'The age at which a row is read. It is required if the source cannot see the open transactions.',
+  },
+  'open.transaction.timeout.ms': {
+    type: 'int',
+    min: 0,
+    doc: 'How long rows wait for an open transaction that can still write earlier ones. By default, until it ends.',
+  },
+  'skip.hidden.rows': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether the rows that a row security policy hides are left out. Otherwise, such a policy fails the task.',
   },
   'validate.non.null': {
     type: 'boolean',
@@ -73,13 +82,14 @@ export const settings = {
     type: 'string',
     default: 'connect_logical',
     oneOf: ['connect_logical'],
-    doc: 'For microseconds, use `time.precision.mode`.',
+    doc: '`time.precision.mode` selects the types of times.',
   },
   'time.precision.mode': {
     type: 'string',
-    default: 'connect',
     oneOf: ['connect', 'adaptive'],
-    doc: "Whether times have Connect's logical types with milliseconds, or Debezium's with microseconds.",
+    doc:
+      "Whether times have Connect's logical types with milliseconds, or Debezium's with microseconds. " +
+      'By default, each column has the type that its precision needs.',
   },
   'bigint.unsigned.handling.mode': {
     type: 'string',

@@ -1,10 +1,9 @@
 import { createHash } from 'node:crypto';
 import { type SourceConnector, source } from '../../../api/connector.ts';
 import { ConnectError } from '../../../api/errors.ts';
-import { lossHandler } from '../../../data/loss.ts';
 import { nameFilter } from '../../postgres/settings.ts';
-import { openDatabase, warnOfUnusedParameters } from '../connection.ts';
-import type { Database, TableName } from '../database.ts';
+import { openDatabase, parseUrl, warnOfUnusedParameters } from '../connection.ts';
+import { type Database, PrivilegeError, type TableName } from '../database.ts';
 import { isTableOfSink } from '../own-tables.ts';
 import { nameOf, Poller } from './poller.ts';
 import { type Config, settings, validate } from './settings.ts';
@@ -29,7 +28,6 @@ export const SqlSource: SourceConnector<typeof settings> = source({
     // The owner of a table does not depend on the other tables, so new tables need no coordination.
     const isOwn = ({ name }: TableName): boolean =>
       createHash('sha256').update(name).digest().readUInt32BE() % taskCount === task;
-    const warn = lossHandler('warn', context.log);
     const pollers = new Map<string | undefined, Poller>();
     const pollerOf = (table: TableName | undefined): Poller => {
       const poller = pollers.get(table?.name) ?? new Poller(context, database, table);
@@ -37,10 +35,12 @@ export const SqlSource: SourceConnector<typeof settings> = source({
       return poller;
     };
     try {
+      if (parseUrl(config['connection.url']).product === 'postgresql' && !config['skip.hidden.rows'])
+        await database.set('row_security = off');
       for (let requests = repairs?.requests ?? []; ; await context.clock.sleep(config['poll.interval.ms'])) {
         const all: [string, TableName | undefined][] = config.query
           ? [[config['topic.prefix'], undefined]]
-          : [...byTopic(await selectedTables(database, config), config, warn)];
+          : [...byTopic(await selectedTables(database, config), config)];
         const own = all.filter(([, table]) => table === undefined || isOwn(table));
         if (requests.length > 0) {
           const requested = own.filter(([, table]) => requests.some((one) => one.table === nameOf(table)));
@@ -55,6 +55,9 @@ export const SqlSource: SourceConnector<typeof settings> = source({
           yield* pollerOf(table).poll(topic, routes.indexOf(route) !== routes.lastIndexOf(route));
         }
       }
+    } catch (error) {
+      if (!(error instanceof PrivilegeError && error.message.includes('row-level security'))) throw error;
+      throw new ConnectError(`${error.message}: give the role BYPASSRLS, or set skip.hidden.rows=true`);
     } finally {
       await database.close();
     }
@@ -82,11 +85,7 @@ async function selectedTables(database: Database, config: Config): Promise<Table
 }
 
 /** A character that a topic cannot have becomes an underscore, with its code if tables would share a topic. */
-function byTopic(
-  tables: readonly TableName[],
-  config: Config,
-  warn: (message: string) => void,
-): Map<string, TableName> {
+function byTopic(tables: readonly TableName[], config: Config): Map<string, TableName> {
   const topicOf = ({ name }: TableName, hasCodes = false): string =>
     config['topic.prefix'] +
     name.replace(/[^\w.-]/g, (unit) => (hasCodes ? `_u${unit.charCodeAt(0).toString(16).padStart(4, '0')}` : '_'));
@@ -96,8 +95,6 @@ function byTopic(
     const usual = topicOf(table);
     const topic = topicOf(table, plain.indexOf(usual) !== plain.lastIndexOf(usual));
     if (topics.has(topic)) throw new ConnectError(`several tables would share the topic ${topic}: select one of them`);
-    if (topic !== usual)
-      warn(`the table ${table.name} has the topic ${topic}, because several tables would share ${usual}`);
     topics.set(topic, table);
   }
   return topics;

@@ -3,7 +3,7 @@ import { Decimal } from '../../../data/decimal.ts';
 import { jsonText } from '../../../data/json.ts';
 import type { LossHandler } from '../../../data/loss.ts';
 import { hasZone, isoText, parseClock, parseMoment } from '../../../data/moment.ts';
-import { withScale } from '../../../data/physical.ts';
+import { isSameNumber, withScale } from '../../../data/physical.ts';
 import { logicalSchemas, type Schema } from '../../../data/schema.ts';
 import type { TimeZone } from '../../../data/time-zone.ts';
 import {
@@ -26,19 +26,23 @@ export type RowReader = (row: readonly unknown[]) => { readonly value: Fields; r
 
 export interface ReadScope {
   readonly config: Config;
-  readonly zone: TimeZone;
+  /** Returns the zone of a column that stores none. Throws if it is not known. */
+  readonly zoneOf: (column: string) => TimeZone;
   /** What replaces MySQL's date 0000-00-00. */
   readonly zeroDate: string | null | undefined;
   readonly onLoss: LossHandler;
 }
 
+type Column = Rows['columns'][number];
 type Mapping = Config['numeric.mapping'];
 type Reading = readonly [schema: Schema, read: (raw: unknown) => unknown];
 
 /** Records share their schemas, because converters cache by identity. */
 const schemasMax = 100;
+/** The start of the year 10000. */
+const yearsMaxMs = 253_402_300_800_000;
 
-/** A value outside of its column's type in Connect is the database's text, in a record whose schema says so. */
+/** If losses are allowed, a value outside of its column's type is text, in a record whose schema says so. */
 export function rowReader(name: string, columns: Rows['columns'], scope: ReadScope): RowReader {
   // They are reported after the row, so that an error for a loss is not taken for a value that must become text.
   const problems: string[] = [];
@@ -69,7 +73,7 @@ export function rowReader(name: string, columns: Rows['columns'], scope: ReadSco
         setField(value, field, row[index] === null ? null : read(row[index]));
       } catch (error) {
         if (!(error instanceof DataError)) throw error;
-        onLoss(`a value becomes text, because ${error.message}`);
+        onLoss(`a value would become text, because ${error.message}`);
         setField(value, field, text[1](row[index]));
         texts += `(${index})`;
       }
@@ -81,23 +85,30 @@ export function rowReader(name: string, columns: Rows['columns'], scope: ReadSco
 
 const text: Reading = [{ type: 'string' }, (raw) => (typeof raw === 'string' ? raw : jsonText(raw))];
 
-const readings: Readonly<Record<Kind, (type: SqlType, scope: ReadScope) => Reading>> = {
+const readings: Readonly<Record<Kind, (column: Column, scope: ReadScope) => Reading>> = {
   boolean: () => [{ type: 'boolean' }, booleanOf],
   int16: () => [{ type: 'int16' }, integerOf],
   int32: () => [{ type: 'int32' }, integerOf],
-  int64: ({ isWide }, { config }) =>
+  int64: ({ isWide }, { config, onLoss }) =>
     isWide && config['bigint.unsigned.handling.mode'] === 'precise'
-      ? decimalReading({ scale: 0 }, 'none')
+      ? decimalReading({ scale: 0 }, 'none', onLoss)
       : [{ type: 'int64' }, integerOf],
   float: () => [{ type: 'float' }, numberOf],
   double: () => [{ type: 'double' }, numberOf],
-  decimal: (type, { config }) => decimalReading(type, config['numeric.mapping']),
+  decimal: (type, { config, onLoss }) => decimalReading(type, config['numeric.mapping'], onLoss),
   bytes: () => [{ type: 'bytes' }, bytesOf],
-  date: (_, scope) => temporalReading('date', 'days', scope),
-  time: ({ isWide }, scope) => temporalReading('time', isWide ? 'microDuration' : 'microTime', scope),
-  timestamp: (_, scope) => temporalReading('timestamp', 'microTimestamp', scope),
-  timestamptz: (_, scope) => temporalReading('timestamp', 'zonedTimestamp', scope),
-  string: () => text,
+  date: (column, scope) => temporalReading(column, ['date', 'date', 'days'], scope),
+  time: (column, scope) =>
+    temporalReading(column, ['time', 'microTime', column.isWide ? 'microDuration' : 'microTime'], scope),
+  timestamp: (column, scope) => temporalReading(column, ['timestamp', 'zonedTimestamp', 'microTimestamp'], scope),
+  timestamptz: (column, scope) => temporalReading(column, ['timestamp', 'zonedTimestamp', 'zonedTimestamp'], scope),
+  string: (_, { onLoss }) => [
+    text[0],
+    (raw) => {
+      if (raw instanceof Uint8Array) onLoss('bytes would become text: use a query with hex()');
+      return text[1](raw);
+    },
+  ],
   json: (_, { onLoss }) => [
     text[0],
     (raw) => {
@@ -109,23 +120,29 @@ const readings: Readonly<Record<Kind, (type: SqlType, scope: ReadScope) => Readi
   uuid: () => text,
 };
 
-function temporalReading(plain: LogicalId, exact: LogicalId, { config, zone, zeroDate, onLoss }: ReadScope): Reading {
-  const id = config['time.precision.mode'] === 'connect' ? plain : exact;
+/** `plain` is Connect's type, `fine` has the same meaning with more digits, and `adaptive` is Debezium's choice. */
+function temporalReading(
+  { name, kind: columnKind, scale = 6 }: Column,
+  [plain, fine, adaptive]: readonly [LogicalId, LogicalId, LogicalId],
+  { config, zoneOf, zeroDate, onLoss }: ReadScope,
+): Reading {
+  const mode = config['time.precision.mode'];
+  const id = mode === 'adaptive' ? adaptive : mode === 'connect' || scale <= 3 ? plain : fine;
   const { kind, unit = 'nanoseconds' } = logical[id];
-  const isLocal = id === 'timestamp' && exact === 'microTimestamp';
-  const fix = id === plain ? 'set time.precision.mode=adaptive' : 'cast the column to text in a query';
-  const shortened = `a time is shortened to ${unit}: ${fix}`;
-  const isPlain = id === 'timestamp' && !(isLocal && config['db.timezone']);
+  const zone = columnKind === 'timestamp' && kind === 'instant' ? zoneOf(name) : undefined;
+  const fix = id !== adaptive ? 'set time.precision.mode=adaptive' : 'cast the column to text in a query';
+  const shortened = `a time would be shortened to ${unit}: ${fix}`;
+  const isPlain = id === 'timestamp' && !(zone && config['db.timezone']);
   const parse = (raw: unknown): Nanoseconds => {
     if (typeof raw !== 'string') {
       const number = numberOf(raw);
-      return nanosecondsOf(
-        new Date(Math.round(Math.abs(number) < secondsMax ? number * 1_000 : number)),
-        logical.timestamp,
-      );
+      if (!(Math.abs(number) < yearsMaxMs)) throw new DataError('the number counts neither seconds nor milliseconds');
+      const [whole, unitUs] = [Math.floor(number), Math.abs(number) < secondsMax ? 1e6 : 1e3];
+      const us = BigInt(whole) * BigInt(unitUs) + BigInt(Math.round((number - whole) * unitUs));
+      return us * unitNs.microseconds;
     }
     const ns = (plain === 'time' ? parseClock(raw) : undefined) ?? nanosecondsOf(raw, logical.zonedTimestamp);
-    return isLocal && typeof ns === 'bigint' && !hasZone(raw) ? zone.instantOf(ns) : ns;
+    return zone && typeof ns === 'bigint' && !hasZone(raw) ? zone.instantOf(ns) : ns;
   };
   const read = (raw: unknown): unknown => {
     if (typeof raw === 'string' && raw.startsWith('0000-00-00')) {
@@ -155,12 +172,23 @@ function temporalReading(plain: LogicalId, exact: LogicalId, { config, zone, zer
 function decimalReading(
   { scale, precision = Number.POSITIVE_INFINITY }: Omit<SqlType, 'kind'>,
   mapping: Mapping,
+  onLoss: LossHandler,
 ): Reading {
   const isShort = precision <= 18;
   if (scale === 0 && isShort && mapping !== 'none')
     return [{ type: precision > 9 ? 'int64' : precision > 4 ? 'int32' : precision > 2 ? 'int16' : 'int8' }, integerOf];
-  if (scale !== 0 && (mapping === 'best_fit_eager_double' || (mapping === 'best_fit' && isShort)))
-    return [{ type: 'double' }, numberOf];
+  if (scale !== 0 && mapping === 'best_fit_eager_double') return [{ type: 'double' }, numberOf];
+  const fitting = (raw: unknown): number => {
+    const number = numberOf(raw);
+    if (
+      precision > 15 &&
+      !Number.isNaN(number) &&
+      !isSameNumber(Decimal.parse(String(number)), Decimal.parse(String(raw)))
+    )
+      onLoss('a double would round a number: set numeric.mapping=none');
+    return number;
+  };
+  if (scale !== 0 && mapping === 'best_fit' && isShort) return [{ type: 'double' }, fitting];
   if (scale === undefined) return [{ type: 'string' }, String];
   const read = (raw: unknown): unknown => {
     if (raw === 'NaN') throw new DataError('a Decimal cannot be NaN: cast the column to text in a query');
