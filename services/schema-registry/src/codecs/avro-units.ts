@@ -1,38 +1,12 @@
 // A logical type has the value of its underlying type, so that value depends on a scale or a unit. If the writer's
 // differs from the reader's, the value is converted, or refused unless that is exact.
-import { type AvroType, decimalScaleOf } from '../formats/avro-schema.ts';
+import type { AvroType } from '../formats/avro-schema.ts';
+import { avroMeasure, differ } from '../formats/measure.ts';
 import type { FormatOptions } from './format.ts';
 import { longOf } from './values.ts';
 
-interface Measure {
-  readonly label: string;
-  /** Only the units of one quantity can be converted to each other. */
-  readonly quantity: 'decimal' | 'moment' | 'time' | 'text';
-  /** The value counts `multiple` divided by ten to the power of `scale`. */
-  readonly multiple: bigint;
-  readonly scale: number;
-}
-
-/** Converters name Debezium's types only in the annotation `connect.name`. */
-const debeziumTime = /^io\.debezium\.time\.(?<unit>Micro|Nano)?(?<base>Date|Timestamp|Time|Duration)$/;
-const avroTime = /^(?:local-)?(?<base>date$|time(?:stamp)?(?=-))(?:-(?<unit>milli|micro|nano)s)?$/;
-const scales: Readonly<Record<string, number>> = { milli: 3, micro: 6, nano: 9 };
 /** PostgreSQL's largest scale. It limits the cost of a conversion. */
 const shiftMax = 16_383;
-
-function measureOf(type: AvroType): Measure | undefined {
-  const { kind, json } = type;
-  if (kind === 'string') return { label: kind, quantity: 'text', multiple: 1n, scale: 0 };
-  const scale = decimalScaleOf(type);
-  if (scale !== undefined)
-    return { label: `a decimal with the scale ${scale}`, quantity: 'decimal', multiple: 1n, scale };
-  const label = json.logicalType ?? json['connect.name'];
-  if ((kind !== 'int' && kind !== 'long') || typeof label !== 'string') return undefined;
-  const { base, unit = 'milli' } = (avroTime.exec(label) ?? debeziumTime.exec(label))?.groups ?? {};
-  if (base === undefined) return undefined;
-  if (/date/i.test(base)) return { label, quantity: 'moment', multiple: 86_400n, scale: 0 };
-  return { label, quantity: /stamp/.test(base) ? 'moment' : 'time', multiple: 1n, scale: scales[unit.toLowerCase()]! };
-}
 
 /** Returns the conversion of a decoded value of `writer` to the unit of `reader`, or undefined if it needs none. */
 export function unitConversion(
@@ -41,8 +15,8 @@ export function unitConversion(
   place: string,
   options: FormatOptions,
 ): ((value: unknown) => unknown) | undefined {
-  const [from, to] = reader === writer ? [] : [measureOf(writer), measureOf(reader)];
-  if (!from || !to || (from.quantity === to.quantity && from.scale === to.scale)) return undefined;
+  const [from, to] = reader === writer ? [] : [avroMeasure(writer), avroMeasure(reader)];
+  if (!from || !to || !differ(from, to)) return undefined;
   const refuse = (): never => {
     throw new Error(
       `${place} was written as ${from.label}, and the given schema cannot hold it as ${to.label}: ` +

@@ -140,7 +140,7 @@ class Linker {
         if (/^\$(ref|dynamicRef|recursiveRef)$/.test(name))
           links.push(this.#refer(schema, name, scope, links.length > 0 ? {} : result));
         else if (keywords.has(name) && value !== undefined) result[name] = keywords.get(name)!(value, reduce);
-        else if (isExtension(own, name)) result[name] = value;
+        else if (isExtension(own, name) || isLogical(own, name)) result[name] = value;
       } catch (error) {
         if (draft !== '07' || !laterKeyword.test(name)) this.#problem ??= `${path}/${name} ${(error as Error).message}`;
       }
@@ -163,6 +163,11 @@ class Linker {
     this.#referrers.set(referrer, index);
     return Object.assign(referrer, { $ref: `#/definitions/${index}` });
   }
+}
+
+/** Whether the keyword describes a logical type of Connect, which decides what a value means. */
+function isLogical({ title }: JsonObject, name: string): boolean {
+  return (name === 'title' || name === 'connect.parameters') && typeof title === 'string';
 }
 
 /** Whether the keyword is one of ajv's extensions, in a place where ajv can apply it. */

@@ -10,7 +10,8 @@ import {
   branchesOf,
   isNamed,
 } from '../formats/avro-schema.ts';
-import type { Names, Rules } from './rules.ts';
+import { avroMeasure, differ } from '../formats/measure.ts';
+import { changedMeaning, type Names, type Rules } from './rules.ts';
 
 /** Compatibility follows "Schema Resolution" in Avro's specification. */
 export const avroRules: Rules<AvroSchema> = {
@@ -46,6 +47,14 @@ function hasInvalidDefault(field: AvroField): boolean {
   return written != null && defaultOf(field) === undefined;
 }
 
+/** A time may gain or lose its annotation, which leaves its number. The bytes of a decimal are no value without it. */
+function changesMeaning(reader: AvroType, writer: AvroType): boolean {
+  const [to, from] = [avroMeasure(reader), avroMeasure(writer)];
+  const zones = [to, from].map((one) => /^(?:local-)?timestamp/.exec(one?.label ?? '')?.[0]);
+  if (zones[0] && zones[1] && zones[0] !== zones[1]) return true;
+  return differ(to, from) || (to?.quantity === 'decimal') !== (from?.quantity === 'decimal');
+}
+
 function compare(readerRoot: AvroType, writerRoot: AvroType, names: Names): string[] {
   const problems: string[] = [];
   const comparedRecords = new Set<string>();
@@ -56,6 +65,9 @@ function compare(readerRoot: AvroType, writerRoot: AvroType, names: Names): stri
       if (reader === undefined) {
         const fix = isNamed(writer) && branchesOf(expected).some(isNamed) ? '; a renamed type needs an alias' : '';
         report(`${names.writer} writes ${labelOf(writer)}, but ${names.reader} reads ${labelOf(expected)}${fix}`);
+      } else if (changesMeaning(reader, writer)) {
+        const [read, given] = [reader, writer].map((type) => avroMeasure(type)?.label ?? labelOf(type));
+        report(changedMeaning(read!, given!, names));
       } else if ('element' in reader && 'element' in writer) {
         visit(reader.element, writer.element, `${path}[]`);
       } else if (reader.kind === 'fixed' && writer.kind === 'fixed' && reader.size !== writer.size) {

@@ -1,5 +1,6 @@
 import type { JsonSchema } from '../formats/json-schema.ts';
 import { isObject, type JsonObject } from '../formats/json-text.ts';
+import { connectMeasure, decimalMeasure, differ, type Measure } from '../formats/measure.ts';
 import {
   declarationsOf,
   dependentsOf,
@@ -14,7 +15,7 @@ import {
   tupleOf,
   valuesOf,
 } from './json-keywords.ts';
-import type { Names } from './rules.ts';
+import { changedMeaning, type Names } from './rules.ts';
 
 /** A part of the values of a writer: those of one kind that satisfy all of `schemas`. */
 interface Case {
@@ -23,6 +24,13 @@ interface Case {
 }
 
 const anything: JsonObject = {};
+
+/** Converters put the name of a logical type in the title. A decimal depends on its scale if it is base64. */
+function measureOf({ type, title, 'connect.parameters': parameters }: JsonObject): Measure | undefined {
+  if (type !== 'string') return connectMeasure(title);
+  const isDecimal = title === 'org.apache.kafka.connect.data.Decimal' && isObject(parameters);
+  return isDecimal ? decimalMeasure(Number(parameters.scale) || 0) : undefined;
+}
 
 /**
  * Tries to prove that a reader accepts all values of a writer. The writer is split into cases without alternatives, and
@@ -101,6 +109,8 @@ export class Inclusion {
     if (!permits(reader, kind)) return rejects(`the type ${kind}`);
     const [value = 'values outside of the enum'] = valuesOf(schemas[0]!) ?? [];
     if (valuesOf(reader)?.has(value) === false) return rejects(value);
+    const [to, from] = [measureOf(reader), schemas.map(measureOf).find(Boolean)];
+    if (kind !== 'null' && differ(to, from)) return [`${path}: ${changedMeaning(to!.label, from!.label, names)}`];
     return [
       ...this.#stricterKeywords(reader, written).map(
         (keyword) => `${path}: '${keyword}' in ${names.reader} may reject values of ${names.writer}`,

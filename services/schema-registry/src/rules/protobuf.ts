@@ -1,9 +1,10 @@
 import protobuf from 'protobufjs';
 import { withoutComments } from '../formats/json-text.ts';
+import { connectMeasure, differ, type Measure } from '../formats/measure.ts';
 import { identityOf, serialize } from '../formats/protobuf-descriptor.ts';
 import { allMessages, isMapEntry, type ProtobufFile, parseProtobuf } from '../formats/protobuf-file.ts';
 import { printDescriptor } from '../formats/protobuf-printer.ts';
-import type { Names, Rules } from './rules.ts';
+import { changedMeaning, type Names, type Rules } from './rules.ts';
 
 /** Compatibility follows "Updating A Message Type" in Protobuf's language guide. Fields are matched by number. */
 export const protobufRules: Rules<ProtobufFile> = {
@@ -69,9 +70,17 @@ function fieldProblem(reader: Field | undefined, writer: Field | undefined, name
   if (reader?.required && !writer?.required)
     return `the field is required in ${names.reader}, but not in ${names.writer}`;
   if (writer?.required && !reader) return `the required field is missing in ${names.reader}`;
-  if (reader === undefined || writer === undefined || encodingOf(reader) === encodingOf(writer)) return undefined;
+  if (reader === undefined || writer === undefined) return undefined;
+  const [to, from] = [measureOf(reader), measureOf(writer)];
+  if (differ(to, from)) return changedMeaning(to!.label, from!.label, names);
+  if (encodingOf(reader) === encodingOf(writer)) return undefined;
   const types = `${spelling(writer)} in ${names.writer} and ${spelling(reader)} in ${names.reader}`;
   return `the type is ${types}; use a new field number`;
+}
+
+function measureOf({ parsedOptions }: Field): Measure | undefined {
+  const parameters = (parsedOptions ?? []).flatMap((option) => option['(confluent.field_meta)']?.params ?? []);
+  return connectMeasure(parameters.find((one) => one?.key === 'connect.name')?.value);
 }
 
 /** Fields with the same result can read each other's values. A message may move to another package. */

@@ -26,6 +26,44 @@ function testChanges(type: SchemaType, changes: [writer: unknown, reader: unknow
 const record = (...fields: object[]) => ({ type: 'record', name: 'R', fields });
 const message = (body: string, syntax = 3) => `syntax = "proto${syntax}"; message M { ${body} }`;
 
+describe("a logical type's meaning", () => {
+  const long = (logicalType: string) => ({ type: 'long', logicalType });
+  const decimal = (scale: number, precision = 10) => ({ type: 'bytes', logicalType: 'decimal', scale, precision });
+  const [millis, micros] = ['io.debezium.time.Timestamp', 'io.debezium.time.MicroTimestamp'];
+  testChanges('AVRO', [
+    [long('timestamp-millis'), ['null', long('timestamp-micros')], 'timestamp-millis in old and timestamp-micros'],
+    [long('time-micros'), long('timestamp-micros'), 'use a new field'],
+    [long('timestamp-micros'), long('local-timestamp-micros'), 'use a new field'],
+    [{ type: 'int', logicalType: 'date' }, long('timestamp-millis'), 'date in old'],
+    [{ type: 'long', 'connect.name': millis }, { type: 'long', 'connect.name': micros }, millis],
+    [decimal(2), decimal(4), 'scale 2 in old'],
+    [decimal(2), 'string', 'string in new'],
+    ['bytes', decimal(2), 'bytes in old'],
+    [decimal(2), decimal(2, 20)],
+    ['long', long('timestamp-millis')],
+    [{ type: 'long', 'connect.name': micros }, long('timestamp-micros')],
+    [{ type: 'string', logicalType: 'uuid' }, 'string'],
+  ]);
+
+  const field = (name: string) =>
+    `syntax = "proto3"; import "confluent/meta.proto";
+    message M { int64 a = 1 [(confluent.field_meta) = { params: [{ key: "connect.name", value: "${name}" }] }]; }`;
+  testChanges('PROTOBUF', [
+    [field(millis), field(micros), millis],
+    [message('int64 a = 1;'), field(micros)],
+  ]);
+
+  const title = 'org.apache.kafka.connect.data.Decimal';
+  const scaled = (type: string, scale: string) => ({ type, title, 'connect.parameters': { scale } });
+  const optional = (name: string) => ({ oneOf: [{ type: 'null' }, { type: 'integer', title: name }] });
+  testChanges('JSON', [
+    [optional(millis), optional(micros), millis],
+    [optional(millis), optional(millis)],
+    [scaled('string', '2'), scaled('string', '4'), 'scale 2 in old'],
+    [scaled('number', '2'), scaled('number', '4')],
+  ]);
+});
+
 describe('Avro', () => {
   const enumOf = (...symbols: string[]) => ({ type: 'enum', name: 'E', symbols });
   const list = (type: string) => record({ name: 'next', type: ['null', 'R'] }, { name: 'n', type });

@@ -25,3 +25,8 @@ export interface Names {
   readonly reader: string;
   readonly writer: string;
 }
+
+/** A reader that ignores the writer's logical type would get other values, although it can decode them. */
+export function changedMeaning(reader: string, writer: string, names: Names): string {
+  return `the value is ${writer} in ${names.writer} and ${reader} in ${names.reader}; use a new field`;
+}

@@ -62,9 +62,10 @@ export function numbersOf(fields: readonly UnnumberedField[], versions: readonly
 
 /** Whether a reader of the earlier field receives the right value. */
 function isReadableAs(field: UnnumberedField, earlier: EarlierField): boolean {
-  const [unit, earlierUnit] = [field.logicalName, parametersOf(earlier)['connect.name']].map(
-    (name) => Object.values(logical).find((one) => one.name === name)?.unit,
-  );
+  const [unit, earlierUnit] = [field.logicalName, parametersOf(earlier)['connect.name']].map((name) => {
+    const { unit, kind } = Object.values(logical).find((one) => one.name === name) ?? {};
+    return unit && `${unit} since ${kind === 'time' || kind === 'duration' ? 'midnight' : 1970}`;
+  });
   // Release 0.3 and Confluent's converter register no logical names, so a missing unit is no difference.
   if (unit && earlierUnit && unit !== earlierUnit) return false;
   return field.isRepeated === earlier.repeated && !earlier.map && encodingOf(field.type) === encodingOf(earlier.type);
