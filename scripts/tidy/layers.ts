@@ -307,7 +307,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   'services/connect/src/api': { packages: ['client', 'config', 'runtime'], within: ['data'] },
   'services/connect/src/data': { packages: ['config'], within: ['api'] },
   'services/connect/src/transforms': { packages: ['config'], within: ['api', 'data'] },
-  'services/connect/src/converters': { packages: ['client', 'schema-registry'], within: ['api', 'data'] },
+  'services/connect/src/converters': { packages: ['client', 'config', 'schema-registry'], within: ['api', 'data'] },
   'services/connect/src/connectors': {
     packages: ['client', 'config', 'runtime', 'http', 'record'],
     within: ['api', 'data', 'converters'],

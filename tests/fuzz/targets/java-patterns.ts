@@ -14,7 +14,7 @@ export const target: FuzzTarget = {
   check: (input) => {
     const [pattern = '', text = ''] = input.toString().split('\n');
     const dates = decoded(() => javaDateFormat(pattern), ConnectError);
-    const date = dates && decoded(() => dates.format(dates.parse(text)), DataError);
+    const date = dates && decoded(() => dates.format(new Date(Number(dates.parse(text) / 1_000_000n))), DataError);
     const topic = decoded(() => javaReplacer(javaPattern(pattern), text)('a.bc'), ConnectError);
     return (date ?? topic) !== undefined;
   },

@@ -42,14 +42,10 @@ describe.each(['AVRO', 'PROTOBUF', 'JSON'] as const)('%s', (type) => {
     expect((await written(type, { schema: { type: 'string', optional: true }, value: 'a' })).value).toBe('a');
   });
 
-  test('replaces null with the default unless ignore.default.for.nullables is set', async () => {
+  test('replaces null with the default only with ignore.default.for.nullables=false', async () => {
     const data = { ...order, value: { ...order.value, size: null } };
-    expect((await written(type, data)).value).toMatchObject({ size: 1 });
-    const settings = {
-      'ignore.default.for.nullables': true,
-      ...(type === 'PROTOBUF' && { 'optional.for.nullables': true }),
-    };
-    expect((await written(type, data, settings)).value).toMatchObject({ size: null });
+    expect((await written(type, data)).value).toMatchObject({ size: null });
+    expect((await written(type, data, { 'ignore.default.for.nullables': false })).value).toMatchObject({ size: 1 });
   });
 
   test.each([
@@ -126,7 +122,7 @@ describe('Protobuf', () => {
   const schema = `syntax = "proto3"; package a; import "google/protobuf/wrappers.proto";
     message M { E e = 4; oneof pay { string card = 7; sint32 coins = 2; } map<int64, E> by_id = 1; uint64 big = 9;
       google.protobuf.StringValue note = 3; enum E { NONE = 0; ONE = 1; } }`;
-  const native = { e: 5, coins: 0, by_id: { '-4': 'ONE' }, big: 2n ** 64n - 1n, note: { value: 'n' } };
+  const native = { e: 5, coins: 0, by_id: { '-4': 'ONE' }, big: 2n ** 63n - 1n, note: { value: 'n' } };
 
   test('reads oneofs, enums, maps and wrappers, and keeps the numbers of fields', async () => {
     const data = await read('PROTOBUF', schema, native);
@@ -135,10 +131,14 @@ describe('Protobuf', () => {
       pay_0: pay,
       e: 'UNKNOWN_ENUM_VALUE_E_5',
       by_id: new Map([[-4, 'ONE']]),
-      big: -1,
+      big: native.big,
       note: 'n',
     });
     expect((await written('PROTOBUF', data)).text).toMatch(/sint32 coins = 2;.*uint64 big = 9;/s);
+  });
+
+  test('refuses a uint64 that would become negative', async () => {
+    await expect(read('PROTOBUF', schema, { ...native, big: 2n ** 63n })).rejects.toThrow('its sign');
   });
 
   test('follows the settings for unions, enums and names', async () => {
@@ -148,23 +148,23 @@ describe('Protobuf', () => {
   });
 
   test.each([[null], [[]], [[null]], [[null, new Decimal(1n, 2), null, new Decimal(0n, 2)]]])(
-    'keeps the array %j with wrapper.for.arrays, which a reader does not need',
+    'keeps the array %j',
     async (all) => {
       const array = { type: 'array', optional: true, items: { ...logicalSchemas.decimal(2), optional: true } } as const;
       const data = { schema: struct({ all: array }), value: { all } };
       const registry = new MemoryRegistry('PROTOBUF');
-      const bytes = await registry.converter({ 'wrapper.for.arrays': true }).fromConnect('t', data);
+      const bytes = await registry.converter().fromConnect('t', data);
       expect(await registry.converter().toConnect('t', bytes as Buffer)).toMatchObject(data);
     },
   );
 
-  test('reports a null array that becomes empty, with the setting that keeps it', async () => {
-    const converter = new MemoryRegistry('PROTOBUF').converter();
-    const losses: unknown[] = [];
-    converter.reportLosses!((loss) => losses.push(loss));
+  test('refuses a null array that would become empty', async () => {
+    const converter = new MemoryRegistry('PROTOBUF').converter({ 'wrapper.for.arrays': false });
     const all = { type: 'array', optional: true, items: { type: 'string' } } as const;
-    await converter.fromConnect('t', { schema: struct({ all }), value: { all: null } });
-    expect(losses).toMatchObject([{ topic: 't', setting: 'value.converter.wrapper.for.arrays=true' }]);
+    const writing = converter.fromConnect('t', { schema: struct({ all }), value: { all: null } });
+    await expect(writing).rejects.toThrow('wrapper.for.arrays=true');
+    const data = { schema: struct({ a: { ...all, items: { type: 'int8', optional: true } } }), value: { a: [null] } };
+    await expect(converter.fromConnect('t', data)).rejects.toMatchObject(refusal("'a'"));
   });
 
   test('reads a recursive message without a schema', async () => {
@@ -178,10 +178,6 @@ describe('Protobuf', () => {
     [
       { schema: struct({ a: { type: 'array', items: { type: 'array', items: { type: 'int8' } } } }), value: {} },
       'array of arrays',
-    ],
-    [
-      { schema: struct({ a: { type: 'array', items: { type: 'int8', optional: true } } }), value: { a: [null] } },
-      "'a'",
     ],
   ])('refuses what it cannot express: %#', (data, message) =>
     expect(written('PROTOBUF', data)).rejects.toMatchObject(refusal(message)),

@@ -1,9 +1,12 @@
 // Converters for a single string, number, boolean or byte array.
 import { serdes } from '@naru/client';
-import { type ConversionLoss, type ConverterPlugin, converter } from '../api/converter.ts';
+import { byteOrderMarkOf } from '@naru/config';
+import { type ConverterPlugin, converter } from '../api/converter.ts';
 import { DataError } from '../api/errors.ts';
 import { javaText } from '../data/java-text.ts';
+import { converterLosses, lossSetting } from '../data/loss.ts';
 import { shortestFloat, toPhysical } from '../data/physical.ts';
+import { readable, unreadableKey } from '../data/readable.ts';
 import type { Schema, SchemaType } from '../data/schema.ts';
 import { int64 } from '../data/values.ts';
 
@@ -19,71 +22,82 @@ export const StringConverter = converter({
       anyCase: true,
       doc: 'The character set.',
     },
+    'lossy.conversions': {
+      ...lossSetting['lossy.conversions'],
+      doc: "With `allow`, what is not in the character set is replaced, and logical types have Java's text.",
+    },
   },
-  create({ 'converter.encoding': name }, part) {
-    const { encode, decode } = charsets[name];
-    const isUnicode = name.startsWith('UTF');
-    let report: ((loss: ConversionLoss) => void) | undefined;
-    const onReplaced = (topic: string): void =>
-      report?.({
-        topic,
-        problem: `StringConverter replaces what is not ${name} in a ${part}: use another encoding or ByteArrayConverter`,
-      });
+  create({ 'converter.encoding': name, 'lossy.conversions': mode }, part) {
+    const { encode, decode, outside } = charsets[name] as Charset;
+    const onLoss = converterLosses(mode, part);
+    const invalid = `the ${part} is not valid in ${name}: set converter.encoding, use ByteArrayConverter`;
+    const textOf = (value: unknown, schema: Schema | undefined): string => {
+      const exact = mode === 'allow' ? value : readable(value, schema);
+      const text = javaText(exact, schema);
+      if (part === 'key' && exact !== value && text !== javaText(value, schema)) throw unreadableKey();
+      return text;
+    };
     return {
-      reportLosses(listener) {
-        report = listener;
-      },
-      fromConnect(topic, { schema, value }) {
+      fromConnect(_topic, { schema, value }) {
         if (value === null || value === undefined) return null;
-        const text = javaText(value, schema);
-        const bytes = encode(text);
-        if ((!isUnicode || !text.isWellFormed()) && decode(bytes) !== text) onReplaced(topic);
-        return bytes;
+        const text = textOf(value, schema);
+        if (outside === undefined ? !text.isWellFormed() : text.search(outside) >= 0) onLoss(invalid);
+        return encode(outside === undefined ? text : text.replace(outside, '?'));
       },
-      toConnect(topic, bytes) {
-        const value = bytes && decode(bytes);
-        if (value?.includes('\ufffd') && !encode(value).equals(bytes as Buffer) && !name.startsWith('UTF-16'))
-          onReplaced(topic);
-        return { schema: optionalString, value };
+      toConnect(_topic, bytes) {
+        try {
+          return { schema: optionalString, value: bytes && decode(bytes, true) };
+        } catch {
+          onLoss(invalid);
+          return { schema: optionalString, value: decode(bytes as Buffer, false) };
+        }
       },
     };
   },
 });
 
 interface Charset {
+  /** The characters that it lacks. */
+  readonly outside?: RegExp;
   encode(text: string): Buffer;
-  decode(bytes: Buffer): string;
+  /** Invalid bytes are an error if `isStrict`, and otherwise become U+FFFD. */
+  decode(bytes: Buffer, isStrict: boolean): string;
 }
 
-const utf8: Charset = { encode: (text) => Buffer.from(text), decode: (bytes) => bytes.toString() };
-const utf16le: Charset = {
-  encode: (text) => Buffer.from(text, 'utf16le'),
-  decode: (bytes) => bytes.toString('utf16le'),
-};
-const utf16be: Charset = {
-  encode: (text) => utf16le.encode(text).swap16(),
-  decode: (bytes) => utf16le.decode(Buffer.from(bytes.subarray(0, bytes.length & ~1)).swap16()),
-};
+function unicode(name: string, encode: Charset['encode']): Charset {
+  const [strict, lenient] = [true, false].map((fatal) => new TextDecoder(name, { fatal, ignoreBOM: true }));
+  return { encode, decode: (bytes, isStrict) => (isStrict ? strict : lenient)!.decode(bytes) };
+}
 
-/** As in Java, a character outside the character set is written as a question mark. */
+const utf8 = unicode('UTF-8', (text) => Buffer.from(text));
+const utf16le = unicode('UTF-16LE', (text) => Buffer.from(text, 'utf16le'));
+const utf16be = unicode('UTF-16BE', (text) => utf16le.encode(text).swap16());
+
 const singleByte = (outside: RegExp): Charset => ({
-  encode: (text) => Buffer.from(text.replace(outside, '?'), 'latin1'),
-  decode: (bytes) => bytes.toString('latin1').replace(outside, '\ufffd'),
+  outside,
+  encode: (text) => Buffer.from(text, 'latin1'),
+  decode(bytes, isStrict) {
+    const text = bytes.toString('latin1');
+    if (isStrict && text.search(outside) >= 0) throw new RangeError('a byte is outside the character set');
+    return text.replace(outside, '\ufffd');
+  },
 });
 
-const charsets = {
+const charsets: Readonly<Record<string, Charset>> = {
   'UTF-8': utf8,
   UTF8: utf8,
   'UTF-16LE': utf16le,
   'UTF-16BE': utf16be,
   'UTF-16': {
     encode: (text) => utf16be.encode(text && `\ufeff${text}`),
-    decode: (bytes) =>
-      (bytes[0] === 0xff && bytes[1] === 0xfe ? utf16le : utf16be).decode(bytes).replace(/^\ufeff/, ''),
+    decode: (bytes, isStrict) =>
+      (byteOrderMarkOf(bytes)?.encoding === 'UTF-16LE' ? utf16le : utf16be)
+        .decode(bytes, isStrict)
+        .replace(/^\ufeff/, ''),
   },
   'ISO-8859-1': singleByte(/[\u0100-\u{10ffff}]/gu),
   'US-ASCII': singleByte(/\P{ASCII}/gu),
-} satisfies Record<string, Charset>;
+};
 
 /** The serdes of primitive types do not use their context. */
 interface PrimitiveSerde {

@@ -2,7 +2,7 @@ import { Decimal } from './decimal.ts';
 import { dateText, javaText } from './java-text.ts';
 import { dayMs } from './physical.ts';
 import { logicalSchemas, type Schema, type SchemaAndValue } from './schema.ts';
-import { checkDepth, entriesOf, getField, int64, isFields } from './values.ts';
+import { checkDepth, entriesOf, fieldOrDefault, int64, isFields } from './values.ts';
 
 const string: Schema = { type: 'string' };
 const boolean: Schema = { type: 'boolean' };
@@ -44,7 +44,7 @@ export function headerText(value: unknown, schema: Schema | undefined, depth = 0
   const members =
     schema?.fields !== undefined && isFields(value)
       ? schema.fields.map(
-          (one) => `${inner(one.name)}:${inner(getField(value, one.name) ?? one.schema.default, one.schema)}`,
+          (one) => `${inner(one.name)}:${inner(fieldOrDefault(value, one.name, one.schema, false), one.schema)}`,
         )
       : entriesOf(value)?.map(([key, item]) => `${inner(key, schema?.keys)}:${inner(item, schema?.values)}`);
   return members === undefined ? javaText(value, schema) : `{${members.join()}}`;

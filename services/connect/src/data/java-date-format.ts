@@ -1,16 +1,17 @@
-// Java's `SimpleDateFormat` in UTC, with English names and the Gregorian calendar.
+// Java's `SimpleDateFormat` in UTC, with English names and the Gregorian calendar. Unlike Java's, it is not lenient,
+// and `S` after the seconds is their fraction.
 import { ConnectError, DataError } from '../api/errors.ts';
 import { dayMs } from './physical.ts';
 
 /** A compiled date pattern. */
 export interface DateFormat {
-  /** Returns the text of a date. */
-  format(date: Date): string;
-  /** Parses as leniently as Java: month 13 is next January, and text after the last field is ignored. */
-  parse(text: string): Date;
+  /** Returns the text of a date, which may have nanoseconds after its last millisecond. */
+  format(date: Date, nanoseconds?: number): string;
+  /** Returns the nanoseconds since 1970. Throws a `DataError` unless the whole text is a date that exists. */
+  parse(text: string): bigint;
 }
 
-/** A run of one pattern letter, or literal text. */
+/** A run of one pattern letter, or literal text. The letter f stands for the fraction of a second. */
 type Part = { readonly letter: string; readonly count: number } | string;
 
 const months = 'January February March April May June July August September October November December'.split(' ');
@@ -41,6 +42,7 @@ const numbers: Readonly<Record<string, (date: Date) => number>> = {
 
 /** Compiles a pattern such as `yyyy-MM-dd'T'HH:mm`. Throws a `ConnectError` that names an unsupported letter. */
 export function javaDateFormat(pattern: string): DateFormat {
+  let hasSeconds = false;
   const parts = Array.from(
     pattern.matchAll(/''|'((?:[^']|'')*)'|([a-zA-Z])\2*|./gs),
     ([token, quoted, letter]): Part => {
@@ -49,21 +51,27 @@ export function javaDateFormat(pattern: string): DateFormat {
       if (!(letter in numbers || 'GLEazZX'.includes(letter)) || token.startsWith('XXXX')) {
         throw new ConnectError(`'${token}' is not supported in a date pattern: put literal text in single quotes`);
       }
-      return { letter: letter === 'L' ? 'M' : letter, count: token.length };
+      hasSeconds ||= letter === 's';
+      return { letter: letter === 'L' ? 'M' : letter === 'S' && hasSeconds ? 'f' : letter, count: token.length };
     },
   );
   return {
-    format(date) {
-      if (Number.isNaN(date.getTime())) throw new DataError('the timestamp is outside the range of a Date');
+    format(date, nanoseconds = 0) {
+      if (!(date.getUTCFullYear() > 0)) throw new DataError('the timestamp is before the year 1, or is out of range');
       let text = '';
-      for (const part of parts) text += typeof part === 'string' ? part : formatted(date, part.letter, part.count);
+      for (const part of parts) text += typeof part === 'string' ? part : formatted(date, nanoseconds, part);
       return text;
     },
-    parse: (text) => dateOf(fieldsOf(text, parts, pattern)),
+    parse: (text) => momentOf(fieldsOf(text, parts, pattern), pattern),
   };
 }
 
-function formatted(date: Date, letter: string, count: number): string {
+function formatted(date: Date, nanoseconds: number, { letter, count }: Exclude<Part, string>): string {
+  if (letter === 'f')
+    return String(date.getUTCMilliseconds() * 1e6 + nanoseconds)
+      .padStart(9, '0')
+      .padEnd(count, '0')
+      .slice(0, count);
   const name = (full: string): string => (count < 4 ? full.slice(0, 3) : full);
   if (letter === 'M' && count > 2) return name(months[date.getUTCMonth()]!);
   if (letter === 'E') return name(weekdays[date.getUTCDay()]!);
@@ -77,7 +85,8 @@ function formatted(date: Date, letter: string, count: number): string {
 }
 
 function isNumeric(part: Part | undefined): boolean {
-  return typeof part === 'object' && part.letter in numbers && !(part.letter === 'M' && part.count > 2);
+  if (typeof part !== 'object') return false;
+  return part.letter === 'f' || (part.letter in numbers && !(part.letter === 'M' && part.count > 2));
 }
 
 /** Returns the number of each letter. The offset of the time zone, in minutes, has the letter Z. */
@@ -96,20 +105,27 @@ function fieldsOf(text: string, parts: readonly Part[], pattern: string): Partia
     // The width of a number matters only if another number follows without a separator.
     const available = isNumeric(part) && isNumeric(parts[index + 1]) ? rest.slice(0, count) : rest;
     const trimmed = available.replace(/^[ \t]+/, '');
-    const [found, number] = (isNumeric(part) ? parsedNumber(trimmed) : parsedText(trimmed, letter, count)) ?? [];
+    const [found, number] =
+      (isNumeric(part) ? parsedNumber(trimmed, letter) : parsedText(trimmed, letter, count)) ?? [];
     if (found === undefined) throw failure();
+    // Fewer digits are another number than the writer has meant: the year 29, or a part of the neighbouring field.
+    const isFixed = letter === 'y' || isNumeric(parts[index + 1]) || (letter !== 'f' && isNumeric(parts[index - 1]));
+    if (isNumeric(part) && isFixed && found.length < Math.min(count, 4)) throw failure();
     if ('YwWF'.includes(letter)) throw failure(`cannot be parsed, because '${letter}' denotes weeks in`);
     // Java's century moves with the current date, so a record could change when it is read again.
     const century = letter === 'y' && count <= 2 && /^\d\d$/.test(found) ? (number! < 50 ? 2000 : 1900) : 0;
-    fields['zX'.includes(letter) ? 'Z' : letter] = century + number!;
+    const name = 'zX'.includes(letter) ? 'Z' : letter;
+    if ((fields[name] ?? century + number!) !== century + number!) throw failure('contradicts itself in');
+    fields[name] = century + number!;
     rest = rest.slice(available.length - trimmed.length + found.length);
   }
+  if (rest.trim() !== '') throw failure('has more text than');
   return fields;
 }
 
-function parsedNumber(text: string): [string, number] | undefined {
-  const [found] = /^-?\d+/.exec(text) ?? [];
-  return found === undefined ? undefined : [found, Number(found)];
+function parsedNumber(text: string, letter: string): [string, number] | undefined {
+  const [found] = (letter === 'f' ? /^\d{1,9}0*/ : /^\d+/).exec(text) ?? [];
+  return found === undefined ? undefined : [found, Number(letter === 'f' ? found.padEnd(9, '0').slice(0, 9) : found)];
 }
 
 const isoZones = [/^(?:Z|([+-])(\d\d))/, /^(?:Z|([+-])(\d\d)(\d\d))/, /^(?:Z|([+-])(\d\d):(\d\d))/];
@@ -142,13 +158,26 @@ function parsedText(text: string, letter: string, count: number): [string, numbe
   return undefined;
 }
 
-function dateOf(fields: Partial<Record<string, number>>): Date {
-  const { y = 1970, M = 1, d, D, H, k, K, h, a = 1, m = 0, s = 0, S = 0, Z = 0 } = fields;
+function momentOf(fields: Partial<Record<string, number>>, pattern: string): bigint {
+  const { y = 1970, M = 1, d, D, H, k, K, h, a, m = 0, s = 0, S = 0, f = 0, Z = 0 } = fields;
+  if (h === 12 && (a ?? H ?? k) === undefined)
+    throw new DataError(`the hour 12 is noon or midnight in the pattern ${pattern}: write HH, or add 'a'`);
   const date = new Date(0);
   if (D !== undefined && d === undefined) date.setUTCFullYear(y, 0, D);
   else date.setUTCFullYear(y, M - 1, d ?? 1);
-  const hours = H ?? (k === 24 ? 0 : k) ?? (K ?? (h === 12 ? 0 : h) ?? 0) + (a - 1) * 12;
-  date.setUTCHours(hours, m - Z, s, S);
-  if (Number.isNaN(date.getTime())) throw new DataError('the timestamp is outside the range of a Date');
-  return date;
+  // ISO 8601 and SQL allow 24:00:00 for the end of a day.
+  const isEnd = H === 24 && m + s + S + f === 0;
+  const hours = isEnd ? 0 : (H ?? (k === 24 ? 0 : k) ?? (K ?? (h === 12 ? 0 : h) ?? 0) + (a === 2 ? 12 : 0));
+  date.setUTCHours(hours, m, s, S);
+  // A field that is out of range has carried over into its neighbour, and so no longer has its number.
+  for (const letter in fields) {
+    if ('fZG'.includes(letter) || (letter === 'H' && isEnd)) continue;
+    // Without a full date, the weekday says nothing.
+    if ('Eu'.includes(letter) && (fields.y === undefined || (d ?? D) === undefined)) continue;
+    const actual =
+      letter === 'E' ? date.getUTCDay() + 1 : letter === 'a' ? (hours < 12 ? 1 : 2) : numbers[letter]!(date);
+    if (actual !== fields[letter])
+      throw new DataError(`the timestamp is no date or time that exists in the pattern ${pattern}`);
+  }
+  return BigInt(date.getTime() + (isEnd ? dayMs : 0) - Z * 60_000) * 1_000_000n + BigInt(f);
 }

@@ -17,8 +17,11 @@ function textOf(value: unknown, schema: Schema | undefined, depth: number): stri
   if (typeof value !== 'object' || value === null) return String(value ?? null);
   if (value instanceof Uint8Array) return bufferOf(value).toString('base64');
   if (value instanceof Decimal) return decimalText(value);
-  if (value instanceof Date)
-    return value.toUTCString().replace(/^(\w+), (\d+) (\w+) (\S+) (\S+) GMT$/, '$1 $3 $2 $5 UTC $4');
+  if (value instanceof Date) {
+    // Java omits the milliseconds. With a schema, `readable` keeps them.
+    const fraction = schema === undefined && value.getUTCMilliseconds() > 0 ? value.toISOString().slice(-5, -1) : '';
+    return value.toUTCString().replace(/^(\w+), (\d+) (\w+) (\S+) (\S+) GMT$/, `$1 $3 $2 $5${fraction} UTC $4`);
+  }
   checkDepth(depth);
   const inner = (part: unknown, partSchema: Schema | undefined): string => textOf(part, partSchema, depth + 1);
   if (Array.isArray(value)) return `[${value.map((item) => inner(item, schema?.items)).join(', ')}]`;

@@ -5,7 +5,7 @@ import type { Gap } from '../api/warnings.ts';
 export const lossSetting = {
   'lossy.conversions': {
     type: 'string',
-    default: 'warn',
+    default: 'fail',
     oneOf: ['fail', 'warn', 'allow'],
     doc: 'Whether a value that would change is an error of its record, or is converted with or without a warning.',
   },
@@ -30,6 +30,14 @@ export function gapHandler(
   return (place) => {
     handle(place);
     warnings?.reportGap({ id, message, place });
+  };
+}
+
+/** Returns the handler of a converter, whose settings have a prefix. */
+export function converterLosses(mode: LossMode, part: string): LossHandler {
+  return (problem) => {
+    if (mode !== 'allow')
+      throw new DataError(`${problem}, or accept the change with ${part}.converter.lossy.conversions=allow`);
   };
 }
 

@@ -191,16 +191,16 @@ function timeOfDay(milliseconds: number, path: string): number {
   throw new DataError(`${placeOf(path)} has the logical type Time, so it must be within the first day of 1970`);
 }
 
-/** Extends a conversion to null, which becomes the schema's default, or `ifNull` if the schema is optional. */
+/** Extends a conversion to null, which becomes `ifNull`. Undefined has the schema's default, as has null on request. */
 export function nullable<T>(
   convert: Conversion<T>,
   schema: Schema,
   path: string,
   { ifNull, usesDefault }: { readonly ifNull: T; readonly usesDefault: boolean },
 ): Conversion<T> {
-  const fallback = usesDefault ? schema.default : undefined;
+  const fallback = schema.default;
   return (given) => {
-    const value = given ?? fallback;
+    const value = given === null && !usesDefault ? null : (given ?? fallback);
     if (value !== null && value !== undefined) return convert(value);
     if (schema.optional) return ifNull;
     throw required(path);

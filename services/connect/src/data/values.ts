@@ -20,6 +20,22 @@ export function getField(fields: Fields, name: string): unknown {
   return Object.hasOwn(fields, name) ? (fields[name] ?? null) : null;
 }
 
+/** Returns a field, or undefined if it is missing. */
+export function ownField(fields: Fields, name: string): unknown {
+  return Object.hasOwn(fields, name) ? fields[name] : undefined;
+}
+
+/** Returns a field, or the default of its schema if it is missing. Null has that default only with `usesDefault`. */
+export function fieldOrDefault(
+  fields: Fields,
+  name: string,
+  schema: Schema | undefined,
+  usesDefault: boolean,
+): unknown {
+  const value = ownField(fields, name);
+  return value === undefined || (value === null && usesDefault) ? (schema?.default ?? null) : value;
+}
+
 /** Sets a field. A plain assignment to the name `__proto__` would replace the prototype instead. */
 export function setField(fields: Fields, name: string, value: unknown): void {
   if (name !== '__proto__') fields[name] = value;

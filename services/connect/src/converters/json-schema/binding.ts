@@ -1,9 +1,10 @@
 import type { JsonFormat } from '@naru/schema-registry/codecs';
 import { DataError } from '../../api/errors.ts';
+import type { LossHandler } from '../../data/loss.ts';
 import { pathOf } from '../../data/physical.ts';
 import { logicalTypes, type Schema, type SchemaType } from '../../data/schema.ts';
 import { type Fields, getField, isFields, placeOf } from '../../data/values.ts';
-import { simpleReader } from '../json/payload.ts';
+import { checkDeclared, simpleReader } from '../json/payload.ts';
 import { annotationsOf, enumParameters, withDefault } from '../registry/annotations.ts';
 import {
   annotated,
@@ -19,8 +20,10 @@ import {
 import { Indescribable, type Node, rootNode } from './node.ts';
 import { type JsonSchemaOptions, jsonNames } from './schema.ts';
 
+type Options = JsonSchemaOptions & { readonly onLoss: LossHandler };
+
 /** If Connect cannot describe a part of the schema, the JSON passes unchanged and has no schema. */
-export function bindJsonSchema(format: JsonFormat, options: JsonSchemaOptions): Binding {
+export function bindJsonSchema(format: JsonFormat, options: Options): Binding {
   try {
     return bind(rootNode(format), options, '');
   } catch (error) {
@@ -29,7 +32,7 @@ export function bindJsonSchema(format: JsonFormat, options: JsonSchemaOptions): 
   }
 }
 
-function bind(node: Node, options: JsonSchemaOptions, path: string): Binding {
+function bind(node: Node, options: Options, path: string): Binding {
   const { json } = node;
   const branches = node.branches();
   if (branches !== undefined) return withDefault(bindBranches(branches, options, path), json.default);
@@ -38,7 +41,7 @@ function bind(node: Node, options: JsonSchemaOptions, path: string): Binding {
   return withDefault(composite ? annotated(composite, annotations) : bindScalar(json, annotations, path), json.default);
 }
 
-function bindComposite(node: Node, options: JsonSchemaOptions, path: string): Binding | undefined {
+function bindComposite(node: Node, options: Options, path: string): Binding | undefined {
   const { type, items, additionalProperties, 'connect.type': hint } = node.json;
   const inner = (part: Node | undefined): Binding => bind(part ?? node.child(undefined), options, path);
   if (type === 'array') {
@@ -72,7 +75,12 @@ function bindComposite(node: Node, options: JsonSchemaOptions, path: string): Bi
     for (const name of absentIfNull) if (getField(json, name) === null) delete json[name];
     return json;
   };
-  return { ...struct, write };
+  const read = (json: unknown): Fields => {
+    const value = struct.read(json) as Fields;
+    checkDeclared(json as Fields, value, path, options.onLoss);
+    return value;
+  };
+  return { ...struct, read, write };
 }
 
 /** The types by the keywords `type` and `connect.type`. */
@@ -116,7 +124,7 @@ function bindEnum(choices: readonly (string | null)[], path: string): Binding {
   };
 }
 
-function bindBranches(nodes: readonly Node[], options: JsonSchemaOptions, path: string): Binding {
+function bindBranches(nodes: readonly Node[], options: Options, path: string): Binding {
   const present = nodes.filter(({ json }) => json.type !== 'null').map((node) => bind(node, options, path));
   const optional = present.length < nodes.length || present.some(({ schema }) => schema.optional) || undefined;
   if (present.length === 1) return annotated(present[0]!, { optional });

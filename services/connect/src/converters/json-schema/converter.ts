@@ -39,7 +39,7 @@ export function jsonSchemaMapping(options: JsonSchemaOptions): Mapping<'JSON'> {
     type: 'JSON',
     options: { validate },
     schemaText: (schema) => jsonSchemaText(schema, options),
-    bind: (format) => bindJsonSchema(format, options),
+    bind: (format, onLoss) => bindJsonSchema(format, { ...options, onLoss }),
     read({ format }, bytes) {
       const json = parseJson(textOf(bytes.subarray(frame.length)), hasDecimals(format));
       check(format, bytes);

@@ -2,8 +2,11 @@ import { isUtf8 } from 'node:buffer';
 import { converter } from '../../api/converter.ts';
 import { DataError } from '../../api/errors.ts';
 import { jsonText, parseJson } from '../../data/json.ts';
+import { converterLosses, lossSetting } from '../../data/loss.ts';
 import type { Conversion } from '../../data/physical.ts';
+import { unreadableKey } from '../../data/readable.ts';
 import { logicalTypes, type Schema, type SchemaAndValue } from '../../data/schema.ts';
+import { typeOf } from '../../data/types.ts';
 import { bySchema, isFields, problemOf } from '../../data/values.ts';
 import { decimalSetting, type PayloadFormat, payloadReader, payloadWriter } from './payload.ts';
 import { schemaOfJson, schemaText } from './schema.ts';
@@ -22,18 +25,35 @@ export const JsonConverter = converter({
       refuse: (text) => problemOf(() => text && readerOf(text, { hasNumericDecimals: false, usesDefault: true })),
     },
     'schemas.cache.size': { type: 'int', default: 1000, min: 0, doc: 'The number of parsed schemas that are kept.' },
-    ...decimalSetting,
+    'decimal.format': {
+      type: 'string',
+      oneOf: decimalSetting['decimal.format'].oneOf,
+      anyCase: true,
+      doc: `${decimalSetting['decimal.format'].doc} The default is \`BASE64\` in an envelope, and \`NUMERIC\` in plain JSON.`,
+    },
     'replace.null.with.default': {
       type: 'boolean',
-      default: true,
+      default: false,
       doc: 'Whether null is replaced with the default value of its schema.',
     },
+    'lossy.conversions': {
+      ...lossSetting['lossy.conversions'],
+      doc: 'With `allow`, plain JSON has dates and times as bare numbers and decimals as base64, and a sink drops fields that the schema lacks.',
+    },
   },
-  create(config) {
-    const hasEnvelope = config['schemas.enable'];
-    const format = {
-      hasNumericDecimals: config['decimal.format'] === 'NUMERIC',
+  create(config, part) {
+    const { 'schemas.enable': hasEnvelope, 'decimal.format': decimals, 'lossy.conversions': mode } = config;
+    const isReadable = (schema: Schema): boolean => {
+      const isChosen = decimals === 'BASE64' ? typeOf(schema).kind === 'decimal' : schema.name === logicalTypes.decimal;
+      if (hasEnvelope || mode === 'allow' || (decimals !== undefined && isChosen)) return false;
+      if (part === 'key') throw unreadableKey();
+      return true;
+    };
+    const format: PayloadFormat = {
+      hasNumericDecimals: decimals === 'NUMERIC',
       usesDefault: config['replace.null.with.default'],
+      isReadable,
+      onLoss: converterLosses(mode, part),
     };
     const writerOf = bySchema((schema): Conversion<string> => {
       const start = `{"schema":${schemaText(schema, format)},"payload":`;
@@ -45,7 +65,7 @@ export const JsonConverter = converter({
     const envelopes = new EnvelopeReader(format, config['schemas.cache.size']);
     return {
       fromConnect(_topic, { schema, value }) {
-        if (schema !== undefined) return Buffer.from(writerOf(schema)(value));
+        if (schema !== undefined) return Buffer.from(writerOf(schema)(value ?? null));
         if (value === null || value === undefined) return null;
         return Buffer.from(hasEnvelope ? `{"schema":null,"payload":${jsonText(value)}}` : jsonText(value));
       },

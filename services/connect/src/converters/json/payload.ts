@@ -2,6 +2,7 @@
 import { DataError } from '../../api/errors.ts';
 import { Decimal } from '../../data/decimal.ts';
 import { decimalText, numberText } from '../../data/java-text.ts';
+import type { LossHandler } from '../../data/loss.ts';
 import {
   type Conversion,
   fromPhysical,
@@ -12,8 +13,9 @@ import {
   toPhysical,
   towardScale,
 } from '../../data/physical.ts';
+import { orReadable, readableForm } from '../../data/readable.ts';
 import { logicalTypes, type Schema } from '../../data/schema.ts';
-import { arrayAt, entriesAt, type Fields, getField, isFields, mismatch, placeOf, setField } from '../../data/values.ts';
+import { arrayAt, entriesAt, type Fields, isFields, mismatch, ownField, placeOf, setField } from '../../data/values.ts';
 
 export const decimalSetting = {
   'decimal.format': {
@@ -31,6 +33,10 @@ export interface PayloadFormat {
   readonly hasNumericDecimals: boolean;
   /** Whether null is replaced with the default of its schema. */
   readonly usesDefault: boolean;
+  /** Whether a logical type that has a readable form is written in that form. */
+  readonly isReadable?: (schema: Schema) => boolean;
+  /** Receives the fields of a payload that its schema lacks. */
+  readonly onLoss?: LossHandler;
 }
 
 /** Returns a function that checks a value against the schema and returns its JSON text. */
@@ -39,6 +45,15 @@ export function payloadWriter(schema: Schema, format: PayloadFormat, path = ''):
 }
 
 function writerOf(schema: Schema, format: PayloadFormat, path: string): Conversion<string> {
+  const readable = readableForm(schema);
+  if (readable !== undefined && format.isReadable?.(schema)) {
+    const check = schema.type === 'struct' ? undefined : toPhysical(schema, path);
+    return (value) => {
+      check?.(value);
+      const result = readable(value);
+      return result instanceof Decimal ? decimalText(result) : `"${result}"`;
+    };
+  }
   if (schema.type === 'struct') {
     const fields = schema.fields!.map(({ name, schema: fieldSchema }, index) => ({
       name,
@@ -48,7 +63,7 @@ function writerOf(schema: Schema, format: PayloadFormat, path: string): Conversi
     return (value) => {
       if (!isFields(value)) throw mismatch(path, 'an object', value);
       let text = '{';
-      for (const { name, label, write } of fields) text += label + write(getField(value, name));
+      for (const { name, label, write } of fields) text += label + write(ownField(value, name));
       return `${text}}`;
     };
   }
@@ -94,12 +109,13 @@ const nonFinite: ReadonlySet<unknown> = new Set(['NaN', 'Infinity', '-Infinity']
 
 /** Returns a function that checks parsed JSON against the schema and returns the value. */
 export function payloadReader(schema: Schema, format: PayloadFormat, path = ''): Conversion {
-  const read = readerOf(schema, format, path);
-  const fallback = (format.usesDefault ? schema.default : undefined) ?? null;
+  const read = orReadable(readerOf(schema, format, path), schema, path);
+  const fallback = schema.default ?? null;
   return (json) => {
-    if (json !== null) return read(json);
-    if (fallback === null && !schema.optional) throw required(path);
-    return fallback;
+    if (json !== null && json !== undefined) return read(json);
+    const value = json === null && !format.usesDefault ? null : fallback;
+    if (value === null && !schema.optional) throw required(path);
+    return value;
   };
 }
 
@@ -112,7 +128,13 @@ function readerOf(schema: Schema, format: PayloadFormat, path: string): Conversi
     return (json) => {
       if (!isFields(json)) throw mismatch(path, 'an object', json);
       const value: Fields = {};
-      for (const { name, read } of fields) setField(value, name, read(getField(json, name)));
+      let unknown = Object.keys(json).length;
+      for (const { name, read } of fields) {
+        const part = ownField(json, name);
+        if (part !== undefined) unknown--;
+        setField(value, name, read(part));
+      }
+      if (unknown > 0) checkDeclared(json, value, path, format.onLoss);
       return value;
     };
   }
@@ -134,6 +156,14 @@ function readerOf(schema: Schema, format: PayloadFormat, path: string): Conversi
     }
     return new Map(json.map(([key, item]) => [readKey(key), read(item)]));
   };
+}
+
+/** Reports a field of the JSON that is not in the value that was read from it. */
+export function checkDeclared(json: Fields, value: Fields, path: string, onLoss: LossHandler | undefined): void {
+  for (const name in json) {
+    if (!Object.hasOwn(value, name) && json[name] !== null)
+      onLoss?.(`${placeOf(pathOf(path, name))} would be dropped, because its schema lacks it: add it to the schema`);
+  }
 }
 
 /** Returns the reader of a type that is not an array, a map or a struct. */

@@ -1,4 +1,5 @@
 import type { ProtobufFormat } from '@naru/schema-registry/codecs';
+import type { LossHandler } from '../../data/loss.ts';
 import { pathOf } from '../../data/physical.ts';
 import { type Fields, getField, int64, placeOf } from '../../data/values.ts';
 import { enumParameters, precisionParameter } from '../registry/annotations.ts';
@@ -12,7 +13,6 @@ import {
   bindStruct,
   type Member,
 } from '../registry/binding.ts';
-import type { LossReporter } from '../registry/mapping.ts';
 import { bindWrappedArray, wrappedArray } from './array-wrapper.ts';
 import { type ProtobufOptions, protobufNames } from './schema.ts';
 import { logicalMessages, parametersOf, scalars, wrappers } from './well-known.ts';
@@ -23,14 +23,14 @@ type Enum = Exclude<NonNullable<Field['resolvedType']>, Message>;
 
 interface Scope {
   readonly options: ProtobufOptions;
-  readonly onLoss: LossReporter;
+  readonly onLoss: LossHandler;
   readonly messages: Map<Message, Binding>;
   /** The maps, by the messages of their entries. */
   readonly entries: Map<Message, Binding>;
 }
 
-export function bindProtobuf({ type }: ProtobufFormat, options: ProtobufOptions, onLoss: LossReporter): Binding {
-  const unwrapped = options['wrapper.for.raw.primitives'] ? bindWrapper(type, '') : undefined;
+export function bindProtobuf({ type }: ProtobufFormat, options: ProtobufOptions, onLoss: LossHandler): Binding {
+  const unwrapped = options['wrapper.for.raw.primitives'] ? bindWrapper(type, onLoss, '') : undefined;
   return unwrapped ?? bindMessage(type, { options, onLoss, messages: new Map(), entries: new Map() }, '');
 }
 
@@ -76,20 +76,16 @@ function bindMessage(type: Message, scope: Scope, path: string): Binding {
 function checkingNulls(struct: Binding, type: Message, { options, onLoss }: Scope, path: string): Binding {
   const lossy = type.fieldsArray.flatMap(({ name, repeated, map, hasPresence, resolvedType }) => {
     const place = placeOf(pathOf(path, name));
-    const setting = !repeated || resolvedType?.name.endsWith('Entry') ? undefined : 'wrapper.for.arrays=true';
-    const fix = setting ? `set ${setting}` : 'use another converter';
-    if (repeated || map) return { name, setting, problem: `${place} is null, which Protobuf writes as empty: ${fix}` };
+    const isMap = !repeated || resolvedType?.name.endsWith('Entry');
+    const fix = isMap ? 'use another converter' : 'set wrapper.for.arrays=true';
+    if (repeated || map) return { name, problem: `${place} is null, which Protobuf writes as empty: ${fix}` };
     if (hasPresence || (resolvedType && 'fields' in resolvedType) || options['optional.for.nullables'] === false)
       return [];
-    return {
-      name,
-      setting,
-      problem: `${place} is null, which Protobuf writes as zero or empty: give it the label optional`,
-    };
+    return { name, problem: `${place} is null, which Protobuf writes as zero or empty: give it the label optional` };
   });
   const write = (value: unknown): unknown => {
     const message = struct.write(value);
-    for (const { name, setting, problem } of lossy) if ((value as Fields)[name] === null) onLoss(problem, setting);
+    for (const { name, problem } of lossy) if ((value as Fields)[name] === null) onLoss(problem);
     return message;
   };
   return { ...struct, write };
@@ -108,7 +104,7 @@ function bindField(field: Field, scope: Scope, parent: string): Member {
 
 function bindLabeled(field: Field, scope: Scope, path: string): Binding {
   if (field.map) {
-    const keys = bindKey((field as unknown as { keyType: string }).keyType, path);
+    const keys = bindKey((field as unknown as { keyType: string }).keyType, scope, path);
     return annotated(bindMap(keys, bindElement(field, scope, path), 'object', path), { name: field.name });
   }
   if (!field.repeated) return bindElement(field, scope, path);
@@ -124,8 +120,8 @@ function bindLabeled(field: Field, scope: Scope, path: string): Binding {
 }
 
 /** The codec represents the keys of all maps as text. */
-function bindKey(type: string, path: string): Binding {
-  const { schema, read, write } = bindScalar(type, path);
+function bindKey(type: string, scope: Scope, path: string): Binding {
+  const { schema, read, write } = bindScalar(type, scope.onLoss, path);
   const parse = (key: unknown): unknown =>
     typeof key !== 'string' || type === 'string' ? key : /^-?\d+$/.test(key) ? BigInt(key) : (booleans.get(key) ?? key);
   return { schema, read: (key) => read(parse(key)), write: (key) => String(write(parse(key))) };
@@ -144,7 +140,7 @@ function bindElement(field: Field, scope: Scope, path: string): Binding {
 function bindType(field: Field, scope: Scope, path: string): Binding {
   const { resolvedType: type } = field;
   const { 'connect.type': narrow, scale = '0', precision } = parametersOf(field);
-  if (!type) return bindScalar(field.type, path, narrow);
+  if (!type) return bindScalar(field.type, scope.onLoss, path, narrow);
   if ('values' in type) return bindEnum(type, scope);
   if (narrow === wrappedArray) return bindWrappedArray(bindMessage(type, scope, path), path);
   const logical = logicalMessages
@@ -152,27 +148,36 @@ function bindType(field: Field, scope: Scope, path: string): Binding {
     ?.bind(path, Number(scale), scope.onLoss);
   if (logical) return annotated(logical, { parameters: precision ? { [precisionParameter]: precision } : undefined });
   const unwraps = scope.options['wrapper.for.nullables'] || scope.options['wrapper.for.raw.primitives'];
-  return (unwraps && bindWrapper(type, path, narrow)) || bindMessage(type, scope, path);
+  return (unwraps && bindWrapper(type, scope.onLoss, path, narrow)) || bindMessage(type, scope, path);
 }
 
-function bindScalar(scalar: string, path: string, narrow?: string): Binding {
+function bindScalar(scalar: string, onLoss: LossHandler, path: string, narrow?: string): Binding {
   const wide = scalars.get(scalar)!;
   const type = wide === 'int32' && (narrow === 'int8' || narrow === 'int16') ? narrow : wide;
   const parameters = scalar === wide || scalar === 'bool' ? undefined : { [protobufNames.type]: scalar };
   const simple = annotated(bindSimple({ type }, path), { parameters });
   if (scalar !== 'uint64' && scalar !== 'fixed64') return simple;
-  // As in Java, the upper half of the range is negative.
+  const signed = (value: bigint): bigint => {
+    if (value < 0n || value >= 2n ** 63n)
+      onLoss(`${placeOf(path)} would change its sign between ${scalar} and int64: give the field another type`);
+    return value;
+  };
   return {
     schema: simple.schema,
-    read: (native) => int64(BigInt.asIntN(64, BigInt(native as number))),
-    write: (value) => BigInt.asUintN(64, BigInt(simple.write(value) as number)),
+    read: (native) => int64(BigInt.asIntN(64, signed(BigInt(native as number)))),
+    write: (value) => BigInt.asUintN(64, signed(BigInt(simple.write(value) as number))),
   };
 }
 
-function bindWrapper({ fullName, fields }: Message, path: string, narrow?: string): Binding | undefined {
+function bindWrapper(
+  { fullName, fields }: Message,
+  onLoss: LossHandler,
+  path: string,
+  narrow?: string,
+): Binding | undefined {
   const scalar = fields.value?.type ?? '';
   if (!wrappers.has(scalar) || fullName !== `.google.protobuf.${wrappers.get(scalar)}`) return undefined;
-  const { schema, read, write } = bindScalar(scalar, path, narrow);
+  const { schema, read, write } = bindScalar(scalar, onLoss, path, narrow);
   return { schema, read: (native) => read((native as Fields).value), write: (value) => ({ value: write(value) }) };
 }
 

@@ -13,10 +13,16 @@ export const ProtobufConverter = converter({
     'generate.struct.for.nulls': 'a message that is not set is always read as null; remove it',
     'optional.for.proto2': 'an optional field that is not set is always read as null; remove it',
   },
-  create: (config, part, _, log) => registryConverter(protobufMapping(config, log), config, part, log),
+  create: (config, part, _, log) => registryConverter(protobufMapping(config, part, log), config, part, log),
 });
 
-export function protobufMapping(options: ProtobufOptions, log?: ClientLogger): Mapping<'PROTOBUF'> {
+export function protobufMapping(
+  config: ProtobufOptions & { readonly 'auto.register.schemas': boolean },
+  part = 'value',
+  log?: ClientLogger,
+): Mapping<'PROTOBUF'> {
+  // Another schema would move a key to another partition, and would not be found among those of the user.
+  const options = { ...config, mayEvolve: part === 'value' && config['auto.register.schemas'] };
   const onRenumbered = (field: string): void =>
     log?.warn({ field }, `the field ${field} has a new type and a new number: update the consumers that read it`);
   return {

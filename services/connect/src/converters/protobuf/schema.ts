@@ -23,10 +23,10 @@ export const protobufSettings = {
     false,
     'Whether optional fields have types such as `StringValue`, which preserve null.',
   ),
-  'wrapper.for.arrays': flag(
-    false,
-    'Whether an array that may be null or contain null is a message, which preserves null.',
-  ),
+  'wrapper.for.arrays': {
+    type: 'boolean',
+    doc: 'Whether an array that may be null or contain null is a message, which preserves null. By default, it is in the schemas that the converter registers for values.',
+  },
   'wrapper.for.raw.primitives': flag(true, 'Whether a message such as `StringValue` is read as its only field.'),
   'enhanced.protobuf.schema.support': flag(false, 'Whether the names of schemas include the package.'),
   'int.for.enums': flag(false, 'Whether enums are read as numbers instead of names.'),
@@ -39,7 +39,11 @@ export const protobufSettings = {
   },
 } as const;
 
-export type ProtobufOptions = PluginConfig<typeof protobufSettings> & ConformOptions;
+export type ProtobufOptions = PluginConfig<typeof protobufSettings> &
+  ConformOptions & {
+    /** Whether the schema may differ from the one that is registered, in order to preserve more nulls. */
+    readonly mayEvolve?: boolean;
+  };
 
 const namespace = 'io.confluent.connect.protobuf';
 export const protobufNames = {
@@ -124,7 +128,9 @@ class MessageBody {
 
   #field({ name, schema: given, formerNames = [] }: Field, isBranch: boolean): FieldLine {
     const { options } = this.#file;
-    const isWrapped = options['wrapper.for.arrays'] && given.items && (given.optional || given.items.optional);
+    // An array that was read from Protobuf is optional in Connect, although it cannot be null.
+    const wraps = options['wrapper.for.arrays'] ?? (options.mayEvolve && Number.isNaN(tagOf(given)));
+    const isWrapped = wraps && given.items && (given.optional || given.items.optional);
     const schema = isWrapped ? arrayWrapper(given) : given;
     const element = schema.items ?? schema;
     if (schema.type === 'array' && (element.type === 'array' || element.type === 'map')) {
@@ -134,7 +140,7 @@ class MessageBody {
       schema.type === 'struct' ||
       options['wrapper.for.nullables'] ||
       logicalMessages.some((one) => one.name === schema.name);
-    const usesDefault = schema.default !== undefined && !options['ignore.default.for.nullables'];
+    const usesDefault = schema.default !== undefined && !(options.mayEvolve && options['ignore.default.for.nullables']);
     // A field that was read from Protobuf is optional in Connect even if it cannot be null.
     const needsLabel = !isMessage && !usesDefault && !this.#file.isPlain && Number.isNaN(tagOf(schema));
     const isOptional = schema.optional && !isBranch && (options['optional.for.nullables'] ?? needsLabel);

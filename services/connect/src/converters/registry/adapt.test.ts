@@ -1,6 +1,5 @@
-import type { ClientLogger } from '@naru/client';
 import { protobufSerde, type SchemaType } from '@naru/schema-registry';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Decimal } from '../../data/decimal.ts';
 import type { Schema } from '../../data/schema.ts';
 import { type LogicalId, schemaOf } from '../../data/types.ts';
@@ -14,10 +13,10 @@ const rowOf = (items: Schema, all: unknown[]) => ({
 const typeOf = (id: string): Schema => schemaOf(id as LogicalId, id === 'decimal' ? { scale: '2' } : undefined);
 
 /** Registers a schema with the type `to`, and returns a function that writes and reads a value of another type. */
-async function registered(type: SchemaType, to: Schema, mode = 'fail', log?: ClientLogger) {
+async function registered(type: SchemaType, to: Schema, settings = {}) {
   const registry = new MemoryRegistry(type);
   await registry.converter().fromConnect('t', rowOf(to, []));
-  const converter = registry.converter({ ...latestVersion, 'lossy.conversions': mode }, log);
+  const converter = registry.converter({ ...latestVersion, ...settings });
   return async (from: Schema, value: unknown): Promise<unknown> => {
     const read = await converter.toConnect('t', (await converter.fromConnect('t', rowOf(from, [value]))) as Buffer);
     return (read.value as { all: unknown[] }).all[0];
@@ -50,11 +49,11 @@ describe.each(['AVRO', 'PROTOBUF', 'JSON'] as const)('a registered schema of %s'
     [{ type: 'double' }, 126.978414123, { type: 'float' }, 126.97842],
     [typeOf('microTimestamp'), -1, typeOf('milliTimestamp'), -1],
     [typeOf('milliTimestamp'), ms + 1, typeOf('date'), new Date(ms)],
-  ])('reports the lost digits of %j', async (from, value, to, result) => {
-    const warn = vi.fn();
-    expect(await (await registered(type, to, 'warn', { warn } as never))(from, value)).toEqual(result);
-    expect(warn).toHaveBeenCalledWith(expect.anything(), expect.stringContaining("the field 'all'"));
-    await expect((await registered(type, to))(from, value)).rejects.toThrow('lossy.conversions=allow');
+  ])('refuses the lost digits of %j', async (from, value, to, result) => {
+    expect(await (await registered(type, to, { 'lossy.conversions': 'allow' }))(from, value)).toEqual(result);
+    await expect((await registered(type, to))(from, value)).rejects.toThrow(
+      /the field 'all'.* value.converter.lossy.conversions=allow/,
+    );
   });
 });
 

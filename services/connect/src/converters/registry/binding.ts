@@ -4,7 +4,17 @@ import { DataError } from '../../api/errors.ts';
 import { Decimal } from '../../data/decimal.ts';
 import { type Conversion, fromPhysical, pathOf, required, toPhysical } from '../../data/physical.ts';
 import { logicalTypes, type Schema } from '../../data/schema.ts';
-import { arrayAt, depthMax, entriesAt, type Fields, fieldsAt, getField, placeOf, setField } from '../../data/values.ts';
+import {
+  arrayAt,
+  depthMax,
+  entriesAt,
+  type Fields,
+  fieldsAt,
+  getField,
+  ownField,
+  placeOf,
+  setField,
+} from '../../data/values.ts';
 
 /** Connects a type of Avro, Protobuf or JSON Schema with its counterpart in Connect. */
 export interface Binding {
@@ -56,18 +66,19 @@ export function annotated(binding: Binding, more: { [Key in keyof Schema]?: Sche
 
 /** Reads a value that may be null. */
 export function readPart({ schema, read }: Binding, native: unknown, path: string): unknown {
-  return native === null || native === undefined ? forNull(schema, path) : read(native);
+  return native === null || native === undefined ? forNull(schema, native, path) : read(native);
 }
 
 /** Writes a value that may be null. */
 export function writePart({ schema, write }: Binding, given: unknown, path: string): unknown {
-  const value = given ?? forNull(schema, path);
+  const value = given ?? forNull(schema, given, path);
   return value === null ? null : write(value);
 }
 
-function forNull(schema: Schema, path: string): unknown {
+/** A default stands for a missing value, and not for null. */
+function forNull(schema: Schema, value: unknown, path: string): unknown {
   if (schema.optional) return null;
-  if (schema.default === undefined) throw required(path);
+  if (value === null || schema.default === undefined) throw required(path);
   return schema.default;
 }
 
@@ -110,7 +121,7 @@ export function bindStruct(members: readonly Member[], path: string): Binding {
   const placed = members.map((member) => ({ ...member, path: pathOf(path, member.name) }));
   const each = (convert: typeof readPart, given: Fields): Fields => {
     const result: Fields = {};
-    for (const one of placed) setField(result, one.name, convert(one, getField(given, one.name), one.path));
+    for (const one of placed) setField(result, one.name, convert(one, ownField(given, one.name), one.path));
     return result;
   };
   return {

@@ -1,7 +1,7 @@
 import { DataError } from '../../api/errors.ts';
 import { type Conversion, nullable, pathOf, toPhysical } from '../../data/physical.ts';
 import type { Schema } from '../../data/schema.ts';
-import { arrayAt, entriesAt, type Fields, fieldsAt, getField, setField } from '../../data/values.ts';
+import { arrayAt, entriesAt, type Fields, fieldsAt, ownField, setField } from '../../data/values.ts';
 
 /** The settings that change a value before it is written. */
 export interface ConformOptions {
@@ -36,7 +36,7 @@ export function conformedName(name: string, options: ConformOptions): string {
 
 /** Returns a function that checks a value against its own schema, fills in defaults, and scrubs the names of fields. */
 export function conformer(schema: Schema, options: ConformOptions, path = ''): Conversion {
-  const usesDefault = !(schema.optional && options['ignore.default.for.nullables']);
+  const usesDefault = options['ignore.default.for.nullables'] === false;
   return nullable(conformerOf(schema, options, path), schema, path, { ifNull: null, usesDefault });
 }
 
@@ -64,7 +64,7 @@ function conformerOf(schema: Schema, options: ConformOptions, path: string): Con
   return (value) => {
     const given = fieldsAt(path, value);
     const result: Fields = {};
-    for (const { name, target, conform } of fields) setField(result, target, conform(getField(given, name)));
+    for (const { name, target, conform } of fields) setField(result, target, conform(ownField(given, name)));
     return result;
   };
 }

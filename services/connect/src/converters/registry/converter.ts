@@ -10,17 +10,17 @@ import {
   serializerSettings,
 } from '@naru/schema-registry/codecs';
 import type { Awaitable } from '../../api/connector.ts';
-import type { ConversionLoss, Converter } from '../../api/converter.ts';
+import type { Converter } from '../../api/converter.ts';
 import { ConnectError, DataError, RetriableError } from '../../api/errors.ts';
 import type { PluginConfig } from '../../api/plugin.ts';
-import { type LossHandler, lossHandler, lossSetting } from '../../data/loss.ts';
+import { converterLosses, type LossHandler, lossSetting } from '../../data/loss.ts';
 import type { Conversion } from '../../data/physical.ts';
 import type { Schema, SchemaAndValue } from '../../data/schema.ts';
 import { byIdentity, bySchema, problemOf } from '../../data/values.ts';
 import { adapter } from './adapt.ts';
 import { describable, readPart } from './binding.ts';
 import { conformer } from './conform.ts';
-import type { LossReporter, Mapping } from './mapping.ts';
+import type { Mapping } from './mapping.ts';
 import { Registrar } from './registrar.ts';
 
 const strictness = {
@@ -43,7 +43,7 @@ export const registrySettings = {
   'id.compatibility.strict': strictness,
   'ignore.default.for.nullables': {
     type: 'boolean',
-    default: false,
+    default: true,
     doc: 'Whether null is written for an optional field that has a default. Otherwise the default is written.',
   },
   'schemas.cache.config': { type: 'int', default: 1000, min: 1, doc: 'The number of converted schemas that are kept.' },
@@ -67,7 +67,6 @@ export const unsupportedByAll = {
 interface Target {
   readonly schema: Schema;
   readonly encode: Conversion<Buffer>;
-  readonly onLoss: LossHandler;
 }
 
 export function registryConverter<T extends SchemaType>(
@@ -84,20 +83,14 @@ export function registryConverter<T extends SchemaType>(
   const usesStored = !config['auto.register.schemas'] && (config['use.latest.version'] || config['use.schema.id'] >= 0);
   // With a stored schema, the record's own schema matters only for the name of the subject.
   const needsText = !usesStored || !config[`${part}.subject.name.strategy`].endsWith('TopicNameStrategy');
-  const handleLoss = lossHandler(config['lossy.conversions'], log);
-  let report: ((loss: ConversionLoss) => void) | undefined;
+  const onLoss = converterLosses(config['lossy.conversions'], part);
   const registrar = new Registrar({ mapping, config, part, client, codecs, log });
   const load = async (topic: string, text: string, schema: Schema | undefined): Promise<Target> => {
     const writer = usesStored
       ? await codecs.writer({ topic, part, schema: needsText ? { schema: text } : undefined }, config)
       : await registrar.writer(topic, schema, text);
-    const onLoss: LossReporter = (problem, setting) => {
-      handleLoss(problem);
-      // No setting changes a stored schema.
-      report?.({ topic, problem, setting: setting && !usesStored ? `${part}.converter.${setting}` : undefined });
-    };
     const binding = mapping.bind(writer.format, onLoss);
-    return { schema: binding.schema, onLoss, encode: (value) => write(writer, binding.write(value)) };
+    return { schema: binding.schema, encode: (value) => write(writer, binding.write(value)) };
   };
   const hasNanoseconds = mapping.type === 'PROTOBUF';
   const byText = new BoundedMap<string, LoadCache<string, Target>>(capacity);
@@ -106,8 +99,7 @@ export function registryConverter<T extends SchemaType>(
     const byTopic = byText.get(text) ?? byText.set(text, new LoadCache(capacity));
     const conform = schema && conformer(schema, config);
     const encodeFor = byIdentity((target: Target): Conversion<Buffer> => {
-      const adapt =
-        usesStored && schema && adapter(schema, target.schema, { ...config, onLoss: target.onLoss, hasNanoseconds });
+      const adapt = usesStored && schema && adapter(schema, target.schema, { ...config, onLoss, hasNanoseconds });
       return adapt ? (value) => target.encode(adapt(value)) : target.encode;
     });
     return (topic: string, given: unknown): Awaitable<Buffer> => {
@@ -119,9 +111,6 @@ export function registryConverter<T extends SchemaType>(
   const encoderOf = bySchema(encoder);
   let withoutSchema: ReturnType<typeof encoder> | undefined;
   return {
-    reportLosses(listener) {
-      if (config['lossy.conversions'] === 'warn') report = listener;
-    },
     fromConnect: (topic, { schema, value }) =>
       translating(() => {
         if (value === null || value === undefined) return null;
@@ -129,32 +118,25 @@ export function registryConverter<T extends SchemaType>(
         withoutSchema ??= encoder(undefined);
         return withoutSchema(topic, value);
       }),
-    toConnect: decoder(mapping, codecs, (topic, problem) => {
-      handleLoss(problem);
-      report?.({ topic, problem });
-    }),
+    toConnect: decoder(mapping, codecs, onLoss),
   };
 }
 
 function decoder<T extends SchemaType>(
   mapping: Mapping<T>,
   codecs: Codecs<T>,
-  onLoss: (topic: string, problem: string) => void,
+  onLoss: LossHandler,
 ): Converter['toConnect'] {
   const { read = (reader, bytes) => reader.read(bytes) } = mapping;
   const decoderOf = byIdentity((reader: Reader<T>) => {
-    let current = '';
-    const binding = mapping.bind(reader.format, (problem) => onLoss(current, problem));
+    const binding = mapping.bind(reader.format, onLoss);
     const schema = describable(binding.schema);
-    return (topic: string, bytes: Buffer): SchemaAndValue => {
-      current = topic;
-      return { schema, value: readPart(binding, read(reader, bytes), '') };
-    };
+    return (bytes: Buffer): SchemaAndValue => ({ schema, value: readPart(binding, read(reader, bytes), '') });
   });
-  return (topic, bytes) =>
+  return (_topic, bytes) =>
     bytes === null
       ? { value: null }
-      : translating(() => whenReady(codecs.reader(bytes), (reader) => decoderOf(reader)(topic, bytes)));
+      : translating(() => whenReady(codecs.reader(bytes), (reader) => decoderOf(reader)(bytes)));
 }
 
 function clientOf(config: RegistryConfig): SchemaRegistryClient {

@@ -1,10 +1,8 @@
 import type { SchemaType } from '@naru/schema-registry';
 import type { FormatOptions, Formats, Reader, Writer } from '@naru/schema-registry/codecs';
+import type { LossHandler } from '../../data/loss.ts';
 import type { Schema } from '../../data/schema.ts';
 import type { Binding } from './binding.ts';
-
-/** A `LossHandler` that also receives the converter's setting that prevents the loss, as `KEY=VALUE`. */
-export type LossReporter = (problem: string, setting?: string) => void;
 
 export interface Version<T extends SchemaType> {
   readonly text: string;
@@ -21,7 +19,7 @@ export interface Mapping<T extends SchemaType> {
   plainText?(schema: Schema | undefined): string;
   /** Returns the text of a new version, if that depends on the earlier versions. The newest of them is the first. */
   nextText?(schema: Schema, versions: readonly Version<T>[]): string;
-  bind(format: Formats[T], onLoss: LossReporter): Binding;
+  bind(format: Formats[T], onLoss: LossHandler): Binding;
   /** These replace the encoding of the codec. */
   read?(reader: Reader<T>, bytes: Buffer): unknown;
   write?(writer: Writer<T>, native: unknown): Buffer;
