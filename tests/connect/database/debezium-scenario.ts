@@ -107,6 +107,9 @@ export const routed = {
         [`predicates.${table}.pattern`, `.*${table}`],
         [`transforms.${table}.predicate`, table],
         [`transforms.${table}.type`, 'io.debezium.transforms.outbox.EventRouter'],
+        // These are Debezium's defaults.
+        [`transforms.${table}.table.op.invalid.behavior`, 'warn'],
+        [`transforms.${table}.table.json.payload.null.behavior`, 'ignore'],
         [`transforms.${table}.route.topic.replacement`, `${name}.public.\${routedByValue}`],
       ]),
     ),

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { ConfigError } from '@naru/config';
 import {
+  ConnectError,
   type ConnectRecord,
   type Converter,
-  DataError,
   type Predicate,
   type SchemaAndValue,
   type Transform,
@@ -12,7 +12,7 @@ import { expect, test } from 'vitest';
 import { configured } from './configured.ts';
 import { blocksOf, dataFile, dataText, goldenFiles } from './golden-file.ts';
 
-const json = await configured('JsonConverter', { 'replace.null.with.default': 'false' });
+const json = await configured('JsonConverter');
 const envelopes = new Map(
   Array.from(readFileSync(dataFile, 'utf8').matchAll(/(\S+) (.*)/g), ([, name, text]) => [name, text]),
 );
@@ -22,7 +22,7 @@ test.each(goldenFiles.flatMap(blocksOf))('$plugin $settings', async ({ plugin: n
     only(ConfigError, undefined),
   );
   for (const { input, java, naru } of cases) {
-    const result = plugin === undefined ? 'invalid' : await resultOf(plugin, input).catch(only(DataError, 'error'));
+    const result = plugin === undefined ? 'invalid' : await resultOf(plugin, input).catch(only(ConnectError, 'error'));
     expect.soft(result, input).toBe(naru ?? java);
     expect(naru, `the deviation of ${input} no longer exists`).not.toBe(java);
   }

@@ -181,7 +181,7 @@ describe.each(['Avro', 'Protobuf', 'JsonSchema'])('migrations with %s', (format)
   test('need one schema for a number that is sometimes whole', async () => {
     const converter = await start();
     for (const text of ['{"total":30.00}', '{"total":30.5}', '{"total":30}']) {
-      const bytes = await converter.fromConnect(`totals-${format}`, expandJson(text, 'payload', false));
+      const bytes = await converter.fromConnect(`totals-${format}`, expandJson(text, 'payload', 'ignore'));
       expect((await converter.toConnect('', bytes as Buffer)).value).toEqual(JSON.parse(text));
     }
     expect(await client.versions(`totals-${format}-value`)).toEqual([1]);
@@ -199,7 +199,7 @@ test('names the setting that permits a change, but never replaces the level of a
 });
 
 test('a serde with the first version receives values in its own scale and unit', async () => {
-  const converter = await avro();
+  const converter = await avro({ 'subject.compatibility': 'NONE' });
   const write = async (price: string, unit: 'milliTimestamp' | 'microTimestamp', at: number) => {
     const schema = struct({ price: logicalSchemas.decimal(Decimal.parse(price).scale), at: schemaOf(unit) });
     return (await converter.fromConnect('prices', { schema, value: { price: Decimal.parse(price), at } })) as Buffer;

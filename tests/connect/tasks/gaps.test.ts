@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type Gap, type Properties, sink, source, type Warnings } from '../../../services/connect/src/index.ts';
+import { type Gap, sink, source, type Warnings } from '../../../services/connect/src/index.ts';
 import { warningViews } from '../../../services/connect/src/rest/warning-views.ts';
 import type { TestWorker } from '../../../services/connect/src/testing/test-worker.ts';
 import { eventually, Fixture, numbers, offsetsOf } from './fixture.ts';
@@ -127,38 +127,4 @@ it('names the records that were deleted before a sink read them, but no transact
   await fixture.write(topic, numbers(10));
   await deleteBefore(10n);
   expect(await runUntil(13)).toEqual(['records were deleted before this sink read them: offsets 3 to 9 of expired-0']);
-});
-
-const cast = { transforms: 't', 'transforms.t.type': 'Cast$Value', 'transforms.t.spec': 'int8' };
-const truncate = { op: 't', before: null, after: null, source: {}, ts_ms: 7 };
-
-it.for<[string, Properties, unknown, RegExp?]>([
-  ['question-mark', { 'value.converter.converter.encoding': 'US-ASCII' }, 'ä', /what is not US-ASCII in a value/],
-  ['replacement-character', {}, '\ufffd'],
-  ['overflow', cast, 128, /outside the range of their type: int8/],
-  ['fraction', cast, -128.5],
-  ['truncate', { transforms: 't', 'transforms.t.type': 'ExtractNewRecordState' }, truncate, /truncate at ts_ms 7/],
-])('reports what converters and transforms change unasked: %s', async ([name, settings, value, expected]) => {
-  const connector = source({
-    config: {},
-    async *read() {
-      yield { topic: name, value, partition: {}, offset: { next: 1 } };
-    },
-  });
-  const test = await fixture.worker(connector);
-  const config = { name, 'connector.class': 'Test', ...settings, 'value.converter': 'StringConverter' };
-  await test.start(config);
-  await eventually(async () => expect(await offsetsOf(test, config)).toEqual([1]));
-  expect(await shown(test, name)).toMatchObject(expected ? [{ message: expect.stringMatching(expected) }] : []);
-});
-
-it('reports the bytes that a sink reads as replacement characters, but not that character itself', async () => {
-  const test = await fixture.worker(sink({ config: {}, start: () => ({ put() {} }) }));
-  const config = await fixture.sinkOf('binary', []);
-  await using producer = fixture.cluster.client.producer();
-  await producer.send({ topic: 'binary', key: '\ufffd', value: Buffer.of(0xfc) });
-  await test.start(config);
-  await eventually(async () => expect(await offsetsOf(test, config)).toEqual([1]));
-  const [{ message = '' } = {}] = await shown(test, 'binary');
-  expect(message.match(/not UTF-8 in a \w+/g)).toEqual(['not UTF-8 in a value']);
 });

@@ -42,14 +42,14 @@ const settings = {
   },
   'table.json.payload.null.behavior': {
     type: 'string',
-    default: 'ignore',
-    oneOf: ['ignore', 'optional_bytes'],
+    default: 'optional_string',
+    oneOf: ['ignore', 'optional_bytes', 'optional_string'],
     anyCase: true,
-    doc: 'Whether a null in an expanded payload is left out, or is a field of the type `bytes`.',
+    doc: 'Whether a null in an expanded payload is left out, or is a field of the type `bytes` or `string`.',
   },
   'table.op.invalid.behavior': {
     type: 'string',
-    default: 'warn',
+    default: 'fatal',
     oneOf: ['warn', 'error', 'fatal'],
     anyCase: true,
     doc: 'Whether an update of the table is skipped and logged at this level, or fails the task.',
@@ -76,7 +76,7 @@ export const EventRouter = transform({
   config: settings,
   validate: (config) =>
     replacementProblem('route.topic.', config['route.topic.regex'], config['route.topic.replacement']),
-  create(config, log, warnings) {
+  create(config, log) {
     const { 'route.topic.regex': regex, 'route.topic.replacement': replacement } = config;
     const route = RegexRouter.create({ regex, replacement });
     const messageOf = messageReader(config);
@@ -88,13 +88,11 @@ export const EventRouter = transform({
       if (event.op === 'c' || event.op === 'r') return route(messageOf(event, record));
       if (event.op !== 'u') return null;
       if (onUpdate === 'fatal')
-        throw new ConnectError(`an outbox row of ${topic} was updated: table.op.invalid.behavior=warn skips updates`);
+        throw new ConnectError(
+          `an outbox row of ${topic} was updated, but only inserts are events: ` +
+            'set table.op.invalid.behavior=warn to skip updates',
+        );
       log?.[onUpdate]({ topic }, 'skipped the update of an outbox row');
-      warnings?.reportGap({
-        id: 'transform',
-        message: 'updates of outbox rows are skipped',
-        place: `the outbox ${topic}`,
-      });
       return null;
     };
   },
@@ -130,7 +128,7 @@ function messageReader(config: Config): (event: Fields, record: ConnectRecord) =
     const isEmpty = payload.value === null || (typeof payload.value === 'string' && payload.value.trim() === '');
     let content = payload;
     if (config['table.expand.json.payload'] && typeof payload.value === 'string' && /^\s*[[{]/.test(payload.value))
-      content = expandJson(payload.value, payloadColumn, config['table.json.payload.null.behavior'] !== 'ignore');
+      content = expandJson(payload.value, payloadColumn, config['table.json.payload.null.behavior']);
     if (hasEnvelope) {
       const parts = [{ key: 'payload', ...content }, ...placed('envelope')];
       const fields = parts.flatMap(({ key: name, schema }) => (schema ? [{ name, schema }] : []));

@@ -22,11 +22,15 @@ const scalars: readonly (readonly [SchemaType, (value: unknown) => boolean])[] =
  * Parses JSON, and gives it the schema that Debezium does. It has none if no schema describes it exactly, as with an
  * array of mixed types or a number that a double would round.
  */
-export function expandJson(text: string, name: string, keepsNulls: boolean): SchemaAndValue {
+export function expandJson(
+  text: string,
+  name: string,
+  onNull: 'ignore' | 'optional_bytes' | 'optional_string',
+): SchemaAndValue {
   const schemaOf = (all: readonly unknown[], path: string, depth: number): Schema | undefined => {
     checkDepth(depth);
     const values = all.filter((value) => value !== null);
-    if (values.length === 0) return { type: keepsNulls ? 'bytes' : 'string', optional: true };
+    if (values.length === 0) return { type: onNull === 'optional_bytes' ? 'bytes' : 'string', optional: true };
     if (values.every(Array.isArray)) {
       const items = schemaOf(values.flat(), path, depth + 1);
       return items && { type: 'array', optional: true, items };
@@ -38,7 +42,7 @@ export function expandJson(text: string, name: string, keepsNulls: boolean): Sch
     const members = new Map<string, unknown[]>();
     for (const object of values)
       for (const [key, value] of Object.entries(object)) {
-        if (value === null && !keepsNulls) delete object[key];
+        if (value === null && onNull === 'ignore') delete object[key];
         else if (members.get(key)?.push(value) === undefined) members.set(key, [value]);
       }
     if (members.size > fieldsMax) throw new DataError(`the payload has an object with more than ${fieldsMax} fields`);

@@ -1,6 +1,6 @@
 import { ConnectError, DataError } from '../api/errors.ts';
 import type { Schema } from '../data/schema.ts';
-import { getField } from '../data/values.ts';
+import { fieldOrDefault } from '../data/values.ts';
 import { requireFields } from './parts.ts';
 
 /** The setting `field.syntax.version`. */
@@ -42,13 +42,12 @@ export class FieldPath {
 
   /** Returns the value of the field, or null if it or one of its parents is missing. */
   valueIn(root: unknown, rootSchema: Schema | undefined, usesDefault: boolean): unknown {
-    let [value, schema, remaining] = [root, rootSchema, this.#steps.length];
+    let [value, schema] = [root, rootSchema];
     for (const step of this.#steps) {
       if (value === null) return null;
       const fields = requireFields(value, schema);
       schema = schemaOfField(schema, step);
-      remaining--;
-      value = getField(fields, step) ?? (remaining > 0 || usesDefault ? (schema?.default ?? null) : null);
+      value = fieldOrDefault(fields, step, schema, usesDefault);
     }
     return value;
   }

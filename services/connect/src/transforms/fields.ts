@@ -1,10 +1,13 @@
-// Transforms that add, remove, rename or mask top-level fields.
+// Transforms that add, remove, rename or mask fields.
 import { DataError } from '../api/errors.ts';
 import type { ConnectRecord, SinkRecord } from '../api/record.ts';
 import { Decimal } from '../data/decimal.ts';
+import { unscaledBytes } from '../data/physical.ts';
 import { logicalSchemas, type Schema } from '../data/schema.ts';
+import { logicalIdOf } from '../data/types.ts';
 import { bySchema, int64, isFields, kindOf } from '../data/values.ts';
 import { cast } from './cast.ts';
+import { columnOf, editNamed, hidingInKeys } from './named-fields.ts';
 import {
   type Addition,
   defaultSetting,
@@ -30,15 +33,30 @@ export const ReplaceField = variants({
     whitelist: { type: 'list', default: [], doc: 'The name of `include` before Kafka 4.0.' },
     ...defaultSetting,
   },
-  create(config) {
-    const exclude = new Set([...config.exclude, ...config.blacklist]);
-    const include = new Set(config.include.length > 0 ? config.include : config.whitelist);
-    const renames = new Map(config.renames.map((pair) => pair.split(':') as [string, string]));
-    const rename = (name: string): string | undefined =>
-      exclude.has(name) || (include.size > 0 && !include.has(name)) ? undefined : (renames.get(name) ?? name);
-    return skippingNull(editFields({ usesDefault: config['replace.null.with.default'], rename }));
+  create(config, isKey) {
+    const excluded = [...config.exclude, ...config.blacklist];
+    const included = config.include.length > 0 ? config.include : config.whitelist;
+    const pairs = config.renames.map((pair) => pair.split(':') as [string, string]);
+    const change = editNamed([...excluded, ...included, ...pairs.map(([from]) => from)], (fields, isEvent) => {
+      const [exclude, include] = [fieldsAmong(excluded, fields), fieldsAmong(included, fields)];
+      const lacksRows = isEvent && !include.has('before') && !include.has('after');
+      // The included columns need their rows.
+      if (lacksRows && include.size > 0 && included.some((item) => !fields.has(item)))
+        include.add('before').add('after');
+      const renames = new Map(
+        pairs.map(([from, to]) => [fields.get(from), from.startsWith(fields.get(from) ?? '') ? to : columnOf(to)]),
+      );
+      const rename = (name: string): string | undefined =>
+        exclude.has(name) || (include.size > 0 && !include.has(name)) ? undefined : (renames.get(name) ?? name);
+      return { usesDefault: config['replace.null.with.default'], rename };
+    });
+    return hidingInKeys(change, excluded, isKey);
   },
 });
+
+function fieldsAmong(items: readonly string[], fields: ReadonlyMap<string, string>): Set<string> {
+  return new Set(items.flatMap((item) => fields.get(item) ?? []));
+}
 
 const inserted = (what: string) =>
   ({
@@ -98,13 +116,25 @@ export const MaskField = variants({
     },
     ...defaultSetting,
   },
-  create({ fields, replacement, 'replace.null.with.default': usesDefault }) {
-    const mask: Replacement = {
-      schema: (schema) => schema,
-      value: (value, schema) =>
-        replacement === undefined ? emptyLike(value, schema) : replaced(value, schema, replacement),
+  create({ fields, replacement, 'replace.null.with.default': usesDefault }, isKey) {
+    const masked: Replacement['value'] = (value, schema) => {
+      if (schema === undefined || logicalIdOf(schema) !== 'variableDecimal')
+        return replacement === undefined ? emptyLike(value, schema) : replaced(value, schema, replacement);
+      const { scale, unscaled } = Decimal.parse(replacement ?? '0');
+      return { scale, value: unscaledBytes(unscaled) };
     };
-    return editFields({ usesDefault, keepsOptional: true, replacements: new Map(fields.map((name) => [name, mask])) });
+    const mask: Replacement = {
+      // The default of an added column is the value of all older rows.
+      schema: (schema) =>
+        (schema.default ?? null) === null ? schema : { ...schema, default: masked(schema.default, schema) },
+      value: masked,
+    };
+    const change = editNamed(fields, (named) => ({
+      usesDefault,
+      keepsOptional: true,
+      replacements: new Map(Array.from(named.values(), (name) => [name, mask])),
+    }));
+    return hidingInKeys(change, fields, isKey);
   },
 });
 
@@ -128,7 +158,7 @@ function replaced(value: unknown, schema: Schema | undefined, replacement: strin
     throw new DataError(`only strings and numbers can be masked with a replacement, but a field is ${kindOf(value)}`);
   }
   const type = schema?.type ?? (typeof value === 'bigint' || Number.isInteger(value) ? 'int64' : 'double');
-  return cast(Decimal.parse(replacement), undefined, type);
+  return cast(Decimal.parse(replacement), undefined, type, '', () => {});
 }
 
 /** Kafka's `SetSchemaMetadata`. */

@@ -2,7 +2,16 @@
 import { DataError } from '../api/errors.ts';
 import { transform } from '../api/transform.ts';
 import type { Field, Schema } from '../data/schema.ts';
-import { bySchema, checkDepth, type Fields, getField, isFields, problemOf, setField } from '../data/values.ts';
+import {
+  bySchema,
+  checkDepth,
+  type Fields,
+  fieldOrDefault,
+  getField,
+  isFields,
+  problemOf,
+  setField,
+} from '../data/values.ts';
 import { FieldPath, syntaxSetting } from './field-path.ts';
 import { defaultSetting, fieldsOf, notEmpty, requireFields, skippingNull, structLike, variants } from './parts.ts';
 
@@ -67,14 +76,17 @@ export const ValueToKey = transform({
 /** A field of the flattened struct, with the names that lead to it in the original. */
 interface Leaf extends Field {
   readonly steps: readonly string[];
-  /** The default of the original field, without those of its parents. */
-  readonly ownDefault: unknown;
+  /** The schema of the original field, without the defaults of its parents. */
+  readonly own: Schema;
 }
 
 /** Kafka's `Flatten`. */
 export const Flatten = variants({
-  config: { delimiter: { type: 'string', default: '.', doc: 'The text between the names of a nested field.' } },
-  create({ delimiter }) {
+  config: {
+    delimiter: { type: 'string', default: '.', doc: 'The text between the names of a nested field.' },
+    ...defaultSetting,
+  },
+  create({ delimiter, 'replace.null.with.default': usesDefault }) {
     const planOf = bySchema((schema) => {
       const leaves = leavesOf(schema, [], delimiter);
       return {
@@ -89,7 +101,7 @@ export const Flatten = variants({
       checkDepth(depth);
       for (const [step, value] of Object.entries(fields)) {
         const name = prefix === '' ? step : prefix + delimiter + step;
-        if (isFields(value)) flatten(value, name, result, depth + 1);
+        if (isFields(value) && Object.keys(value).length > 0) flatten(value, name, result, depth + 1);
         else if (Object.hasOwn(result, name)) throw new DataError(`two fields would have the name '${name}'`);
         else setField(result, name, value);
       }
@@ -100,7 +112,7 @@ export const Flatten = variants({
       if (schema === undefined) return { value: flatten(fields, '', {}, 0) };
       const plan = planOf(schema);
       const result: Fields = {};
-      for (const leaf of plan.leaves) setField(result, leaf.name, leafValue(leaf, fields));
+      for (const leaf of plan.leaves) setField(result, leaf.name, leafValue(leaf, fields, usesDefault));
       return { schema: plan.schema, value: result };
     });
   },
@@ -119,15 +131,18 @@ function leavesOf(struct: Schema, parents: readonly string[], delimiter: string)
     if (schema.type === 'struct') return leavesOf(schema, steps, delimiter);
     if (schema.type === 'map')
       throw new DataError(`the field '${steps.join('.')}' is a map, which cannot be flattened`);
-    return [{ name: steps.join(delimiter), schema, steps, ownDefault: own.default ?? null }];
+    return [{ name: steps.join(delimiter), schema, steps, own }];
   });
 }
 
-function leafValue({ steps, ownDefault }: Leaf, root: Fields): unknown {
+function leafValue({ steps, own }: Leaf, root: Fields, usesDefault: boolean): unknown {
   let value: unknown = root;
-  for (const step of steps) {
-    if (value === null) return null;
-    value = getField(requireFields(value, undefined), step);
-  }
-  return value ?? ownDefault;
+  for (let at = 0; at < steps.length && value !== null; at++)
+    value = fieldOrDefault(
+      requireFields(value, undefined),
+      steps[at]!,
+      at === steps.length - 1 ? own : undefined,
+      usesDefault,
+    );
+  return value;
 }

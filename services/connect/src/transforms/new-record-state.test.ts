@@ -33,6 +33,12 @@ describe.each([envelope, undefined])('with and without a schema: %#', (schema) =
     expect(record.valueSchema?.fields?.map(({ name }) => name)).toEqual(schema && Object.keys(value));
   });
 
+  test('loses neither a truncation nor a delete without its row', () => {
+    expect(() => apply({}, event('t', null, null))).toThrow('skipped.operations');
+    expect(apply({}, event('d', null, null))).toMatchObject({ key: 1, value: null });
+    expect(() => apply({ [mode]: 'rewrite' }, event('d', null, null))).toThrow('no old row');
+  });
+
   const mode = 'delete.tombstone.handling.mode';
   test.each<[Record<string, string>, unknown[]]>([
     [{}, [null]],
@@ -41,10 +47,8 @@ describe.each([envelope, undefined])('with and without a schema: %#', (schema) =
     [{ [mode]: 'rewrite-with-tombstone' }, [{ ...row, __deleted: 'true' }, null]],
     [{ 'drop.tombstones': 'false' }, [null]],
     [{ 'drop.tombstones': 'false', 'delete.handling.mode': 'none' }, [null, null]],
-  ])('handles a delete, its tombstone and a truncation with %j', (settings, values) => {
-    const records = [event('d', row, null), null, event('t', null, null)].flatMap(
-      (value) => apply(settings, value) ?? [],
-    );
+  ])('handles a delete and its tombstone with %j', (settings, values) => {
+    const records = [event('d', row, null), null].flatMap((value) => apply(settings, value) ?? []);
     expect(records.map(({ value }) => value)).toEqual(values);
     // JsonConverter would write null with a schema as text, which compaction does not treat as a tombstone.
     expect(records.filter(({ value, valueSchema }) => value === null && valueSchema)).toEqual([]);

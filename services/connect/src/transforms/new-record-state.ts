@@ -49,7 +49,7 @@ const settings = {
 export const ExtractNewRecordState = transform({
   config: settings,
   unsupported: { 'drop.fields.header.name': 'fields cannot be dropped by a header: use ReplaceField' },
-  create(config, log, warnings) {
+  create(config) {
     const { onDelete, keepsTombstones } = modeOf(config);
     const fields = config['add.fields'].map((item) => new Metadata(item, config['add.fields.prefix']));
     const headers = config['add.headers'].map((item) => new Metadata(item, config['add.headers.prefix']));
@@ -63,20 +63,21 @@ export const ExtractNewRecordState = transform({
         return keepsTombstones ? { ...record, headers: [...record.headers, ...tombstoneHeaders] } : null;
       if (!isEvent(event, valueSchema)) return record;
       const isDelete = getField(event, 'after') === null;
-      if (event.op === 't') {
-        const message = 'a truncate event is dropped, so copies keep their rows';
-        log?.warn({ topic: record.topic }, message);
-        warnings?.reportGap({ id: 'transform', message, place: `${record.topic} at ts_ms ${event.ts_ms}` });
-      } else if (event.op === 'd' && onDelete !== 'drop' && getField(event, 'before') === null) {
-        warnings?.reportGap({ id: 'transform', message: 'deletes without their row are dropped', place: record.topic });
-      }
-      if (isDelete && (onDelete === 'drop' || getField(event, 'before') === null)) return null;
+      if (isDelete && onDelete === 'drop') return null;
+      if (event.op === 't')
+        throw new DataError(
+          'a truncate event has no row, so copies would keep theirs: add t to skipped.operations of the source, ' +
+            "or drop such events with Filter$Value and the condition $[?(@.op == 't')]",
+        );
+      const hasRow = !isDelete || getField(event, 'before') !== null;
+      if (!hasRow && event.op !== 'd') return null;
+      if (!hasRow && onDelete === 'rewrite')
+        throw new DataError('the delete event has no old row to rewrite: set delete.tombstone.handling.mode=tombstone');
       const side = isDelete ? 'before' : 'after';
-      const row = requireFields(event[side], undefined);
       return {
         ...record,
         ...(isDelete && onDelete !== 'rewrite' ? { value: null, valueSchema: undefined } : rows[side](event, record)),
-        topic: topicOf(row, config['route.by.field']) ?? record.topic,
+        topic: topicOf(event[side], config['route.by.field']) ?? record.topic,
         headers: [...record.headers, ...headers.flatMap((one) => one.headerOf(event, valueSchema))],
       };
     };
@@ -95,15 +96,16 @@ function modeOf(config: Config): { readonly onDelete: string; readonly keepsTomb
   return { onDelete: old === 'none' ? 'tombstone' : (old ?? 'drop'), keepsTombstones: drops === false };
 }
 
-/** Debezium recognizes events only by the name of their schema. Here, plain JSON is recognized by its fields. */
+/** Debezium recognizes events only by the name of their schema, which plain JSON lacks and Protobuf shortens. */
 export function isEvent(value: unknown, schema: Schema | undefined): value is Fields {
   if (!isFields(value)) return false;
-  if (schema !== undefined) return schema.name?.endsWith('.Envelope') === true;
+  if (schema?.name?.endsWith('.Envelope')) return true;
   return typeof value.op === 'string' && isFields(value.source) && ('after' in value || 'before' in value);
 }
 
-function topicOf(row: Fields, field: string): string | undefined {
+function topicOf(given: unknown, field: string): string | undefined {
   if (field === '') return undefined;
+  const row = requireFields(given ?? {}, undefined);
   if (!Object.hasOwn(row, field)) throw new DataError(`the row has no field '${field}' to route it by`);
   const topic = row[field] ?? '';
   if (typeof topic !== 'string')

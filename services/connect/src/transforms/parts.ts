@@ -1,11 +1,11 @@
 // What the transforms of keys and values have in common.
 import { DataError } from '../api/errors.ts';
-import type { Configurable, PluginSettings } from '../api/plugin.ts';
+import type { Configurable, PluginConfig, PluginSettings } from '../api/plugin.ts';
 import type { ConnectRecord, Header } from '../api/record.ts';
 import type { TransformPlugin } from '../api/transform.ts';
 import { required } from '../data/physical.ts';
 import type { Field, Schema, SchemaAndValue } from '../data/schema.ts';
-import { bySchema, type Fields, getField, isFields, kindOf, setField } from '../data/values.ts';
+import { bySchema, type Fields, fieldOrDefault, isFields, kindOf, setField } from '../data/values.ts';
 
 /** Returns the new key or value of a record, and its new headers if they change. */
 export type Change = (
@@ -19,12 +19,12 @@ export type Variants = Readonly<Record<'Key' | 'Value', TransformPlugin>>;
 
 /** Defines a transform that applies to either the key or the value. */
 export function variants<const S extends PluginSettings>(
-  definition: Configurable<S> & { create(...parts: Parameters<TransformPlugin<S>['create']>): Change },
+  definition: Configurable<S> & { create(config: PluginConfig<S>, isKey: boolean): Change },
 ): Variants {
   const variant = (isKey: boolean): TransformPlugin<S> => ({
     ...definition,
-    create(...parts) {
-      const change = definition.create(...parts);
+    create(config) {
+      const change = definition.create(config, isKey);
       return (record) => {
         const {
           schema,
@@ -51,7 +51,7 @@ export function skippingNull(change: Change): Change {
 export const defaultSetting = {
   'replace.null.with.default': {
     type: 'boolean',
-    default: true,
+    default: false,
     doc: 'Whether a field that is null is replaced with the default value of its schema.',
   },
 } as const;
@@ -88,10 +88,14 @@ export function basicsOf({ optional: _optional, default: _default, ...basics }: 
 export function structLike(base: Schema, fields: readonly Field[]): Schema {
   const names = new Set<string>();
   for (const { name } of fields) {
-    if (names.has(name)) throw new DataError(`the transform would create a second field with the name '${name}'`);
+    if (names.has(name)) throw secondField(name);
     names.add(name);
   }
   return { ...basicsOf(base), fields };
+}
+
+function secondField(name: string): DataError {
+  return new DataError(`the transform would create a second field with the name '${name}'`);
 }
 
 /** Changes the type or the content of a value. */
@@ -118,8 +122,14 @@ export interface Edits {
   readonly additions?: readonly Addition[];
 }
 
-/** Returns a change that applies the edits, and a function that returns the resulting schema. */
-export function editFields(edits: Edits): Change & { schemaOf(schema: Schema): Schema } {
+/** A change of fields, and its effects on the schema and on the value without the additions. */
+export interface FieldsChange extends Change {
+  schemaOf(schema: Schema): Schema;
+  copy(value: unknown, schema: Schema | undefined): Fields;
+}
+
+/** Returns a change that applies the edits. */
+export function editFields(edits: Edits): FieldsChange {
   const { usesDefault, rename = (name) => name, replacements = new Map<string, Replacement>(), additions = [] } = edits;
   const planOf = bySchema((schema) => {
     const kept = fieldsOf(schema).flatMap((from) => {
@@ -131,7 +141,7 @@ export function editFields(edits: Edits): Change & { schemaOf(schema: Schema): S
     const copy = (fields: Fields): Fields => {
       const result: Fields = {};
       for (const { from, replacement, name } of kept) {
-        const value = getField(fields, from.name) ?? (usesDefault ? (from.schema.default ?? null) : null);
+        const value = fieldOrDefault(fields, from.name, from.schema, usesDefault);
         setField(
           result,
           name,
@@ -150,22 +160,13 @@ export function editFields(edits: Edits): Change & { schemaOf(schema: Schema): S
       schema: { ...schema, ...struct, ...(isFields(schema.default) && { default: copy(schema.default) }) },
     };
   });
-  const copyWithoutSchema = (fields: Fields): Fields => {
-    const result: Fields = {};
-    for (const from of Object.keys(fields)) {
-      const name = rename(from);
-      if (name !== undefined) setField(result, name, fields[from]);
-    }
-    for (const [name, replacement] of replacements) {
-      const value = getField(fields, name);
-      setField(result, name, value === null ? null : replacement.value(value, undefined));
-    }
-    return result;
+  const copy = (value: unknown, schema: Schema | undefined): Fields => {
+    const fields = requireFields(value, schema);
+    return schema === undefined ? copyWithoutSchema(fields, edits) : planOf(schema).copy(fields);
   };
   const change: Change = (value, schema, record) => {
-    const fields = requireFields(value, schema);
+    const result = copy(value, schema);
     const plan = schema && planOf(schema);
-    const result = (plan?.copy ?? copyWithoutSchema)(fields);
     for (const addition of additions) {
       const added = addition.value(record, plan !== undefined);
       if (added === undefined && plan !== undefined && !addition.schema.optional) throw required(addition.name);
@@ -173,7 +174,23 @@ export function editFields(edits: Edits): Change & { schemaOf(schema: Schema): S
     }
     return { schema: plan?.schema, value: result };
   };
-  return Object.assign(change, { schemaOf: (schema: Schema) => planOf(schema).schema });
+  return Object.assign(change, { copy, schemaOf: (schema: Schema) => planOf(schema).schema });
+}
+
+function copyWithoutSchema(fields: Fields, { rename, replacements }: Edits): Fields {
+  const result: Fields = {};
+  for (const from of Object.keys(fields)) {
+    const name = rename === undefined ? from : rename(from);
+    if (name === undefined) continue;
+    if (rename !== undefined && Object.hasOwn(result, name)) throw secondField(name);
+    const [value, replacement] = [fields[from], replacements?.get(from)];
+    setField(
+      result,
+      name,
+      replacement === undefined || (value ?? null) === null ? value : replacement.value(value, undefined),
+    );
+  }
+  return result;
 }
 
 /** Returns a change that replaces the whole key or value. */

@@ -36,15 +36,21 @@ describe('EventRouter', () => {
   });
 
   test('tells of updates and of rows that it cannot route', async () => {
-    expect(await apply('EventRouter', {}, event('u'))).toBeNull();
+    expect(await apply('EventRouter', { 'table.op.invalid.behavior': 'warn' }, event('u'))).toBeNull();
     expect(warn).toHaveBeenCalledWith({ topic: 't' }, 'skipped the update of an outbox row');
-    await expect(apply('EventRouter', { 'table.op.invalid.behavior': 'fatal' }, event('u'))).rejects.toThrow('updated');
+    await expect(apply('EventRouter', {}, event('u'))).rejects.toThrow('updated');
     await expect(apply('EventRouter', {}, event('c', {}))).rejects.toThrow("no column 'aggregatetype'");
     await expect(apply('EventRouter', {}, event('c', { aggregatetype: null }))).rejects.toThrow('is null');
   });
 
+  test('keeps the nulls of an expanded payload', async () => {
+    const settings = { 'table.expand.json.payload': 'true' };
+    const record = await apply('EventRouter', settings, event('c', { ...after, payload: '{"n":null}' }));
+    expect(record).toHaveProperty('value', { n: null });
+  });
+
   test.each(['[1,"a"]', '{"a":12345678901234567.89}', '[9007199254740993,0.5]'])('expands %s exactly', (text) => {
-    const { value, schema } = expandJson(text, 'payload', false);
+    const { value, schema } = expandJson(text, 'payload', 'ignore');
     expect([jsonText(value), schema]).toEqual([text, undefined]);
   });
 });
