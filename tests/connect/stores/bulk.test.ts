@@ -87,28 +87,44 @@ describe.each(stores)('$name', ({ start, offsets, denied }) => {
     expect(files.join('')).toBe('8\n'.repeat(8));
   });
 
-  it('lets DuckDB sum prices over a directory whose first file has only whole ones', {
-    timeout: installTimeoutMs,
-  }, async ({ skip }) => {
-    const python = await ifAvailable(() => pythonPackages('duckdb', ['duckdb']));
-    if (python instanceof Unavailable) return skip(String(python));
-    const insert = { 'transforms.t.type': 'InsertField$Value', 'transforms.t.offset.field': 'offset' };
-    const settings = { 'format.class': 'ParquetFormat', 'flush.size': 100, transforms: 't', ...insert };
-    await using task = await fixture.startSink('prices', settings, []);
-    await using producer = fixture.cluster.client.producer();
-    const prices = ['20.00', '19.49'].flatMap((price) => Array<string>(100).fill(`{"price":${price}}`));
-    await producer.sendMany(prices.map((value) => ({ topic: 'prices', value })));
-    await fixture.untilCommitted(task, 'prices', 200);
-    const directory = mkdtempSync(join(tmpdir(), 'naru-prices-'));
-    onTestFinished(() => rmSync(directory, { recursive: true }));
-    for (const [i, path] of (await fixture.server.paths('topics/prices')).entries())
-      writeFileSync(join(directory, `${i}.parquet`), await fixture.server.read(path));
-    const query = `SELECT round(sum(price)), count(DISTINCT filename) FROM read_parquet('${directory}/*', filename = true)`;
-    const script = 'import duckdb, sys; print(duckdb.sql(sys.argv[1]).fetchall()[0])';
-    const { stdout, stderr } = await run(python, ['-c', script, query], { timeoutMs: 60_000 });
-    expect(stdout.trim(), stderr).toBe('(3949.0, 2)');
-    expect((await fixture.worker.worker.notes('prices').read()).warnings).toEqual([]);
-  });
+  it.for(['20.00', '20'])(
+    'lets DuckDB sum prices over a directory whose first file has only %s',
+    {
+      timeout: installTimeoutMs,
+    },
+    async (whole, { skip }) => {
+      const topic = `prices${whole.length}`;
+      const python = await ifAvailable(() => pythonPackages('duckdb', ['duckdb']));
+      if (python instanceof Unavailable) return skip(String(python));
+      const insert = { 'transforms.t.type': 'InsertField$Value', 'transforms.t.offset.field': 'offset' };
+      const settings = { 'format.class': 'ParquetFormat', 'flush.size': 100, transforms: 't', ...insert };
+      await using task = await fixture.startSink(topic, { ...settings, 'errors.tolerance': 'none' }, []);
+      await using producer = fixture.cluster.client.producer();
+      const send = (price: string) => producer.sendMany(Array(100).fill({ topic, value: `{"price":${price}}` }));
+      await send(whole);
+      await fixture.untilCommitted(task, topic, 100);
+      await send('19.49');
+      if (whole === '20') {
+        await untilError(task, /add price to double.fields/);
+        await task.stop();
+        const paths = await fixture.server.paths(`topics/${topic}`);
+        expect(paths).toHaveLength(1);
+        const again = { ...settings, topics: topic, 'double.fields': 'price', 'topics.dir': 'again' };
+        await fixture.worker.worker.alterOffsets(fixture.configOf(topic, again), 'reset');
+        await using next = await fixture.start(topic, again);
+        await fixture.untilCommitted(next, topic, 200);
+      } else await fixture.untilCommitted(task, topic, 200);
+      const directory = mkdtempSync(join(tmpdir(), 'naru-prices-'));
+      onTestFinished(() => rmSync(directory, { recursive: true }));
+      for (const [i, path] of (await fixture.server.paths(`${whole === '20' ? 'again' : 'topics'}/${topic}`)).entries())
+        writeFileSync(join(directory, `${i}.parquet`), await fixture.server.read(path));
+      const query = `SELECT round(sum(price)), count(DISTINCT filename) FROM read_parquet('${directory}/*', filename = true)`;
+      const script = 'import duckdb, sys; print(duckdb.sql(sys.argv[1]).fetchall()[0])';
+      const { stdout, stderr } = await run(python, ['-c', script, query], { timeoutMs: 60_000 });
+      expect(stdout.trim(), stderr).toBe('(3949.0, 2)');
+      expect((await fixture.worker.worker.notes(topic).read()).warnings).toEqual([]);
+    },
+  );
 
   it('names a missing permission, and skips no record because of it', async () => {
     await using task = await fixture.startSink('denied', { ...lines, ...denied.settings }, [['a', 1]]);

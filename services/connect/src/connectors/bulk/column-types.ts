@@ -1,108 +1,114 @@
-import { createHash } from 'node:crypto';
-import type { TaskContext } from '../../api/connector.ts';
+import { ConnectError } from '../../api/errors.ts';
 import type { Store } from './store.ts';
 
 /** The topic of a directory of files, the path of a column, and its type. */
 type Entry = readonly [topic: string, path: string, type: string];
+type Columns = ReadonlyMap<string, string>;
 
-/** Transforms can create topics without end, and records can create columns. Further ones are not tracked. */
-const [filesMax, entriesMax] = [1_000, 50_000];
 /** The type of this column says how the numbers of a consumed topic get their types. No field has such a path. */
 const ruleColumn = '\0numbers';
+/** Another task may still be reading one of so many earlier versions. */
+const versionsKept = 20;
+
+/** Sorts after the files of 0.9, which have hexadecimal names, and a part of the entries each. */
+const nameOf = (version: number): string => `v${String(version).padStart(16, '0')}.json`;
 
 /**
- * The types that the columns of a connector's files have had. Each task adds files with the types that it writes first,
- * and never changes one, so tasks need no lock. The commits of records do not depend on these files.
+ * The types that the columns of a connector's files have. Each version is a file with all entries, and only one task
+ * can create the next. Of two tasks that choose different types at the same time, one therefore has to choose again.
  */
 export class ColumnTypes {
+  /** Grows when the types change. */
+  version = 0;
   readonly #store: Store;
   readonly #directory: string;
-  readonly #context: Pick<TaskContext<unknown>, 'warnings'>;
-  readonly #types = new Map<string, Set<string>>();
-  readonly #files = new Set<string>();
-  #unsaved: Entry[] = [];
+  #entries: readonly Entry[] = [];
+  #types = new Map<string, string[]>();
 
-  constructor(store: Store, directory: string, context: Pick<TaskContext<unknown>, 'warnings'>) {
+  constructor(store: Store, directory: string) {
     this.#store = store;
     this.#directory = directory;
-    this.#context = context;
   }
 
   /** `used` are the topics that had commits before the call. A new pipeline stores its rule before its first commit. */
   async open(used: readonly string[]): Promise<void> {
     await this.#load();
-    for (const topic of used) if (this.of(topic, ruleColumn).size === 0) this.#add([topic, ruleColumn, 'value'], true);
-    await this.save();
+    const rules = (): Entry[] =>
+      used.filter((topic) => this.of(topic, ruleColumn).length === 0).map((topic) => [topic, ruleColumn, 'value']);
+    while (rules().length > 0)
+      await this.#replace([...this.#entries, ...new Map(rules().map((one) => [one[0], one])).values()]);
   }
 
   /** Whether a topic's files began when only the value of a number decided its type, so that 20.00 was an integer. */
   ignoresPoints(topic: string): boolean {
-    return this.of(topic, ruleColumn).has('value');
+    return this.of(topic, ruleColumn).includes('value');
   }
 
-  of(topic: string, path: string): ReadonlySet<string> {
-    return this.#types.get(`${topic}\0${path}`) ?? new Set();
+  of(topic: string, path: string): readonly string[] {
+    return this.#types.get(`${topic}\0${path}`) ?? [];
   }
 
-  /** Notes the columns of a file with records of the topic `origin`. */
-  note(origin: string, topic: string, columns: Iterable<readonly [path: string, type: string]>): void {
-    if (!this.ignoresPoints(origin)) this.#add([origin, ruleColumn, 'text'], true);
-    for (const [path, type] of columns) this.#add([topic, path, type], true);
+  /** Returns the names of the fields of a struct. */
+  fieldsOf(topic: string, path: string): string[] {
+    const below = this.#entries.filter((one) => one[0] === topic && one[1].startsWith(`${path}.`));
+    return below.map((one) => one[1].slice(path.length + 1)).filter((name) => !/\.|\[\]$/.test(name));
   }
 
-  /** Stores the noted types, and reports the columns that have several. It must precede the commit of their files. */
-  async save(): Promise<void> {
-    const entries = this.#unsaved;
-    if (entries.length === 0) return;
-    const text = JSON.stringify(entries);
-    const name = `${createHash('sha256').update(text).digest('hex').slice(0, 32)}.json`;
-    if (this.#files.size < filesMax) {
-      await this.#store.writeIfAbsent(`${this.#directory}/${name}`, Buffer.from(text));
-      // Of two tasks that write different types at the same time, at least one finds the other's file.
-      await this.#load();
-    }
-    this.#unsaved = [];
-    for (const [topic, path] of entries) this.#check(topic, path);
+  has(origin: string, topic: string, columns: Columns): boolean {
+    return this.#missing(origin, topic, columns).length === 0;
+  }
+
+  /**
+   * Stores the columns of a file with records of the topic `origin`, which must precede its commit. Returns false if
+   * another task has stored types first.
+   */
+  async add(origin: string, topic: string, columns: Columns): Promise<boolean> {
+    const missing = this.#missing(origin, topic, columns);
+    if (missing.length > 0) await this.#replace([...this.#entries, ...missing]);
+    return this.has(origin, topic, columns);
+  }
+
+  async forget(topic: string): Promise<void> {
+    await this.#load();
+    const isKept = ([own, path]: Entry): boolean => own !== topic || path === ruleColumn;
+    while (!this.#entries.every(isKept)) await this.#replace(this.#entries.filter(isKept));
+  }
+
+  #missing(origin: string, topic: string, columns: Columns): Entry[] {
+    const entries = Array.from(columns, ([path, type]): Entry => [topic, path, type]);
+    if (!this.ignoresPoints(origin)) entries.push([origin, ruleColumn, 'text']);
+    return entries.filter(([own, path, type]) => !this.of(own, path).includes(type));
+  }
+
+  /** Has no effect if another task has stored the next version. */
+  async #replace(entries: readonly Entry[]): Promise<void> {
+    const next = this.version + 1;
+    await this.#store.writeIfAbsent(`${this.#directory}/${nameOf(next)}`, Buffer.from(JSON.stringify(entries)));
+    await this.#load();
+    if (next > versionsKept) await this.#store.delete(`${this.#directory}/${nameOf(next - versionsKept)}`);
   }
 
   async #load(): Promise<void> {
-    for (const name of await this.#store.list(this.#directory)) {
-      if (this.#files.has(name) || !name.endsWith('.json')) continue;
-      const entries = entriesIn(await this.#store.read(`${this.#directory}/${name}`));
-      for (const entry of entries) this.#add(entry, false);
-      // The task that has written the file may have crashed before it reported the change.
-      for (const [topic, path] of entries) this.#check(topic, path);
-      this.#files.add(name);
+    const names = (await this.#store.list(this.#directory)).filter((name) => name.endsWith('.json'));
+    const latest = names.findLast((name) => /^v\d{16}\.json$/.test(name));
+    const read: Entry[][] = [];
+    for (const name of latest ? [latest] : names) read.push(await this.#read(`${this.#directory}/${name}`));
+    this.version = latest ? Number.parseInt(latest.slice(1), 10) : 0;
+    this.#entries = read.flat();
+    this.#types = new Map();
+    for (const [topic, path, type] of this.#entries)
+      this.#types.set(`${topic}\0${path}`, [...new Set([...this.of(topic, path), type])]);
+  }
+
+  async #read(path: string): Promise<Entry[]> {
+    const text = await this.#store.read(path);
+    try {
+      const entries: unknown[][] = JSON.parse(text);
+      if (entries.every((one) => one.length === 3 && one.every((part) => typeof part === 'string')))
+        return entries as unknown as Entry[];
+    } catch {
+      // Text that is not JSON gets the same error as JSON of another shape.
     }
-  }
-
-  #add(entry: Entry, isOwn: boolean): void {
-    const [topic, path, type] = entry;
-    const types = this.#types.get(`${topic}\0${path}`) ?? new Set<string>();
-    if (types.has(type) || (types.size === 0 && path !== ruleColumn && this.#types.size >= entriesMax)) return;
-    this.#types.set(`${topic}\0${path}`, types.add(type));
-    if (isOwn) this.#unsaved.push(entry);
-  }
-
-  #check(topic: string, path: string): void {
-    const types = this.of(topic, path);
-    if (types.size < 2 || path === ruleColumn) return;
-    const text = 'Read the files with a merged schema, such as union_by_name in DuckDB, or rewrite the earlier ones.';
-    this.#context.warnings?.reportGap({
-      id: 'column-type',
-      message: 'a column has different types in different files, so a query over all of them can be wrong or fail',
-      place: `${path || 'value'} of ${topic} (${[...types].sort().join(', ')})`,
-      steps: [{ kind: 'manual', text }],
-    });
-  }
-}
-
-/** A damaged file must not stop the sink. Its types are noted again when they occur. */
-function entriesIn(text: string): Entry[] {
-  try {
-    const isEntry = (one: unknown[]): boolean => one.length === 3 && one.every((part) => typeof part === 'string');
-    return JSON.parse(text).filter(isEntry);
-  } catch {
-    return [];
+    throw new ConnectError(`${path} is damaged: restore it, or delete it to forget the column types that it has`);
   }
 }

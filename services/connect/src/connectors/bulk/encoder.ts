@@ -5,8 +5,8 @@ export interface Encoder<Data = unknown> {
   readonly extension: string;
   /** Throws a `DataError` for every value that `file` could not write. The result shares no buffer with the value. */
   row(value: unknown): Data;
-  /** Lets the thread's other work run meanwhile. `onText` receives the columns that become text in this file. */
-  file(rows: readonly Data[], clock: Pick<TaskClock, 'yield'>, onText?: (path: string) => void): Awaitable<Uint8Array>;
+  /** Lets the thread's other work run meanwhile. */
+  file(rows: readonly Data[], clock: Pick<TaskClock, 'yield'>): Awaitable<Uint8Array>;
 }
 
 /** Estimates the memory that a result of `row` occupies. */

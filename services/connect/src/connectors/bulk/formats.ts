@@ -4,10 +4,12 @@ import type { Awaitable } from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
 import type { SinkRecord } from '../../api/record.ts';
 import { jsonText } from '../../data/json.ts';
+import { lossHandler } from '../../data/loss.ts';
 import type { Schema } from '../../data/schema.ts';
 import { bySchema, mismatch } from '../../data/values.ts';
+import type { ColumnTypes } from './column-types.ts';
 import type { Encoder } from './encoder.ts';
-import { type SchemaOptions, Schemas } from './schemas.ts';
+import { Schemas } from './schemas.ts';
 import { type RollingConfig, shortName } from './settings.ts';
 
 /** An encoded value. The rows of a file have the same encoder. */
@@ -24,16 +26,13 @@ export type Format = (records: readonly SinkRecord[]) => Awaitable<(Row | DataEr
 const newline = Buffer.from('\n');
 
 /** `isGzipped` applies to the formats that write lines. */
-export async function loadFormat(
-  config: RollingConfig,
-  isGzipped: boolean,
-  options: SchemaOptions = {},
-): Promise<Format> {
+export async function loadFormat(config: RollingConfig, isGzipped: boolean, columns?: ColumnTypes): Promise<Format> {
   const name = shortName(config['format.class']);
-  const schemas = new Schemas({ ...options, doubleFields: config['double.fields'] });
+  const onLoss = lossHandler(config['lossy.conversions'] === 'allow' ? 'allow' : 'fail', undefined);
+  const schemas = new Schemas({ columns, onLoss, doubleFields: config['double.fields'] });
   if (name === 'avro') return withSchemas(await (await import('./avro.ts')).avroFiles(config['avro.codec']), schemas);
   if (name === 'parquet')
-    return withSchemas(await (await import('./parquet.ts')).parquetFiles(config['parquet.codec']), schemas);
+    return withSchemas(await (await import('./parquet.ts')).parquetFiles(config['parquet.codec'], onLoss), schemas);
   const encoder: Encoder<Buffer> = {
     extension: `.${{ string: 'txt', bytearray: 'bin' }[name] ?? name}${isGzipped ? '.gz' : ''}`,
     row(value) {
@@ -61,7 +60,7 @@ function withSchemas(create: (schema: Schema) => Promise<Encoder>, schemas: Sche
     const rows: (Row | DataError)[] = [];
     for (const { record, shared } of described) {
       let row = await encode(record.value, shared instanceof DataError ? shared : shared.schema);
-      if (row instanceof DataError && record.valueSchema === undefined) {
+      if (row instanceof DataError && row !== shared && record.valueSchema === undefined) {
         // Another record may have widened the schema to one that the format cannot express.
         schemas.forgetInferred(record);
         row = await encode(

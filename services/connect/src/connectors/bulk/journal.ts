@@ -35,6 +35,7 @@ export class Journal {
   readonly #store: Store;
   readonly #directory: string;
   #sequence = 0;
+  #paths: readonly string[] = [];
 
   constructor(store: Store, directory: string) {
     this.#store = store;
@@ -49,7 +50,17 @@ export class Journal {
   async recover(): Promise<{ offset: bigint; topicId: string | undefined } | undefined> {
     const { sequence, commit } = await this.#completeLatest();
     this.#sequence = sequence;
+    this.#paths = commit?.paths ?? [];
     return commit?.offset ? { offset: BigInt(commit.offset), topicId: commit.topicId } : undefined;
+  }
+
+  /** Whether a file of the recovered commit is still in its place. */
+  async hasFiles(): Promise<boolean> {
+    for (const path of this.#paths) {
+      const end = path.lastIndexOf('/');
+      if ((await this.#store.list(path.slice(0, end))).includes(path.slice(end + 1))) return true;
+    }
+    return false;
   }
 
   /** Uploads files without making them visible. */

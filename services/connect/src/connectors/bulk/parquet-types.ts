@@ -24,14 +24,14 @@ const defaultScale = 18;
 
 export const textElement = { type: 'BYTE_ARRAY', converted_type: 'UTF8' } as const;
 
-/** A decimal without a declared scale. Its column is text in a file in which one of its values does not fit. */
+/** A decimal without a declared scale. If losses are allowed, a value that does not fit makes its column text. */
 export class Unscaled {
-  readonly column: object;
+  readonly column: { readonly path: string };
   readonly decimal: Decimal;
   /** The digits at the scale of the column, if they fit. */
   readonly digits: bigint | undefined;
 
-  constructor(column: object, decimal: Decimal) {
+  constructor(column: Unscaled['column'], decimal: Decimal) {
     const digits = withScale(decimal, defaultScale)?.unscaled;
     this.column = column;
     this.decimal = decimal;

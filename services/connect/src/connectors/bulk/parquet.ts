@@ -1,10 +1,11 @@
 import { gzipSync } from 'node:zlib';
 import type { TaskClock } from '../../api/connector.ts';
 import { jsonText } from '../../data/json.ts';
+import type { LossHandler } from '../../data/loss.ts';
 import { type Conversion, nullable, pathOf } from '../../data/physical.ts';
 import type { Schema } from '../../data/schema.ts';
 import { typeOf } from '../../data/types.ts';
-import { entriesOf, type Fields, getField, isFields, mismatch, setField } from '../../data/values.ts';
+import { entriesOf, type Fields, getField, isFields, mismatch, placeOf, setField } from '../../data/values.ts';
 import { loadDriver } from '../driver.ts';
 import { type Encoder, sizeOf } from './encoder.ts';
 import { type Leaf, leaves, textElement, Unscaled } from './parquet-types.ts';
@@ -25,18 +26,27 @@ const groupBytes = 4 << 20;
 /** Returns the encoders of Parquet files. A value that has no fields becomes the column `value`. */
 export async function parquetFiles(
   codec: RollingConfig['parquet.codec'],
+  onLoss: LossHandler,
 ): Promise<(schema: Schema) => Promise<Encoder<Fields>>> {
   const { ByteWriter, ParquetWriter } = await loadDriver<typeof import('hyparquet-writer')>('hyparquet-writer');
   return async (schema) => {
     const fields = schema.fields?.length ? schema.fields : [{ name: 'value', schema }];
     const { element, below = [], convert } = structOf({ type: 'struct', fields }, '');
+    const hasUnscaled = below.some(({ unscaled }) => unscaled);
     return {
       extension: codec === 'none' ? '.parquet' : `.${codec === 'gzip' ? 'gz' : codec}.parquet`,
-      row: (value) => convert(fields === schema.fields ? value : { value }) as Fields,
-      async file(given, clock, onText) {
+      row(value) {
+        const row = convert(fields === schema.fields ? value : { value }) as Fields;
+        const path = hasUnscaled ? textPathIn(row) : undefined;
+        if (path !== undefined)
+          onLoss(
+            `${placeOf(path)} does not fit DECIMAL(38,18), so its column would be text in one file: ` +
+              'give the decimal a scale, or capture it with decimal.handling.mode=string',
+          );
+        return row;
+      },
+      async file(given, clock) {
         const { elements, rows } = await settled(below, given, clock);
-        for (const [i, { unscaled }] of below.entries())
-          if (unscaled && elements[i] !== below[i]) onText?.(unscaled.path);
         const writer = new ByteWriter();
         const file = new ParquetWriter({
           writer,
@@ -61,6 +71,13 @@ function* groupsOf(rows: readonly Fields[]): Iterable<Fields[]> {
     for (let bytes = 0; bytes < groupBytes && end < rows.length; end++) bytes += sizeOf(rows[end]);
     yield rows.slice(start, end);
   }
+}
+
+/** Returns the path of a decimal that only text can hold. */
+function textPathIn(data: unknown): string | undefined {
+  if (data instanceof Unscaled) return data.digits === undefined ? data.column.path : undefined;
+  if (!Array.isArray(data) && !isFields(data)) return undefined;
+  return Object.values(data).reduce((found: string | undefined, part) => found ?? textPathIn(part), undefined);
 }
 
 /** Decides for one file whether each column of decimals without a scale is a decimal or text. */

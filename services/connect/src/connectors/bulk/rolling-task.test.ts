@@ -8,8 +8,8 @@ import type { SinkContext } from '../../api/connector.ts';
 import { consumedValue } from '../../api/consumed-value.ts';
 import { RetriableError } from '../../api/errors.ts';
 import type { SinkRecord } from '../../api/record.ts';
-import type { Gap } from '../../api/warnings.ts';
 import { Decimal } from '../../data/decimal.ts';
+import { schemaOf } from '../../data/types.ts';
 import { forgetOffsets, RollingTask } from './rolling-task.ts';
 import { type RollingConfig, rollingSettings } from './settings.ts';
 import type { Store } from './store.ts';
@@ -53,14 +53,20 @@ const recordOf = (value: unknown, offset: number): SinkRecord => ({
 async function start(store: Store, settings: Partial<RollingConfig>, isGzipped = false) {
   const config = configOf(settings);
   const refused: unknown[] = [];
-  const errors = { report: ({ value }: SinkRecord) => refused.push(value), flush: async () => {} };
-  const gaps = new Set<string>();
-  const warnings = { reportGap: ({ id, place }: Gap) => gaps.add(`${id}: ${place}`) };
-  const context = { config, connector: 'c', clock, errors, warnings, gauge() {}, requestCommit() {} };
+  const problems: string[] = [];
+  const report = ({ value }: SinkRecord, { message }: Error) => refused.push(value) + problems.push(message);
+  const context = {
+    config,
+    connector: 'c',
+    clock,
+    errors: { report, flush: async () => {} },
+    gauge() {},
+    requestCommit() {},
+  };
   const options = { store, isGzipped, namesLastOffset: false };
   const task = await RollingTask.start(context as unknown as SinkContext<RollingConfig>, options);
   const [stored] = await task.open([partition]);
-  return { task, refused, gaps, next: Number(stored?.offset ?? 0) };
+  return { task, refused, problems, next: Number(stored?.offset ?? 0) };
 }
 
 async function write(values: readonly unknown[], settings: Partial<RollingConfig>, isGzipped = false) {
@@ -206,15 +212,15 @@ describe('formats', () => {
     expect(await parquetRows(content)).toEqual(values);
   });
 
-  it('widens an inferred schema within a file, and starts a new file for a conflicting type', async () => {
+  it('widens an inferred schema within a file, and refuses a conflicting type', async () => {
     const values = [{ a: 1 }, { a: 1.5, b: [{ c: true }, null], d: {} }, { a: 'text' }, 'scalar'];
-    const { contents } = await write(values, { 'format.class': 'Parquet' });
+    const { contents, refused } = await write(values, { 'format.class': 'Parquet' });
+    expect(refused).toEqual([{ a: 'text' }]);
     expect(await Promise.all(contents.map(parquetRows))).toMatchObject([
       [
         { a: 1, d: null },
         { a: 1.5, b: [{ c: true }, null], d: '{}' },
       ],
-      [{ a: 'text' }],
       [{ value: 'scalar' }],
     ]);
   });
@@ -233,9 +239,9 @@ describe('formats', () => {
     expect(rows.map((file) => file.map(({ a }) => a))).toEqual([everySecond(0), everySecond(1)]);
   });
 
-  /** Writes each text with a new task. Returns the types of the last column, and the gaps of the last task. */
+  /** Writes each text with a new task. Returns the types of the last column, and the errors of the last task. */
   async function typesOf(texts: readonly string[], settings: object = {}, files = new Files()) {
-    let gaps: string[] = [];
+    let problems: string[] = [];
     for (const text of texts) {
       const started = await start(files.store(), { 'format.class': 'Parquet', 'flush.size': 1, ...settings });
       const record = recordOf(JSON.parse(text), started.next);
@@ -243,10 +249,10 @@ describe('formats', () => {
         { ...record, origin: Object.assign(record.origin, { [consumedValue]: Buffer.from(text) }) },
       ]);
       await started.task.flush();
-      gaps = [...started.gaps];
+      problems = started.problems;
     }
     const typeOf = (content: Buffer) => parquetMetadata(new Uint8Array(content).buffer).schema.at(-1)?.type;
-    return [Object.values(files.below()).map(typeOf).join(), ...gaps];
+    return [Object.values(files.below()).map(typeOf).join(), ...problems];
   }
 
   it.for([
@@ -255,13 +261,14 @@ describe('formats', () => {
     [['{"a":[{"p":[1, 2e1]}]}'], ['DOUBLE']],
     [['{"a":{"p":1.0},"s":"\\"p\\":1.0,","p":1}'], ['INT64']],
     [
-      ['{"p":20}', '{"p":19.49}'],
-      ['INT64,DOUBLE', 'column-type: p of t (double, int64)'],
+      ['{"p":20}', '{"p":21.00}', '{"p":19.49}'],
+      ['INT64,INT64', expect.stringMatching(/int64 .* add p to double.fields/)],
     ],
     [
       ['{"p":null}', '{"p":1}'],
-      ['BYTE_ARRAY,INT64', 'column-type: p of t (int64, string)'],
+      ['BYTE_ARRAY', expect.stringContaining('has the type string in earlier files')],
     ],
+    [['{"a":[{"p":1}]}', '{"a":[]}', '{"a":null}', '{"a":[{}]}'], ['INT64,INT64,INT64,INT64']],
   ])('gives the columns of %j their types across restarts', async ([texts, expected]) => {
     expect(await typesOf(texts as string[])).toEqual(expected);
   });
@@ -271,11 +278,62 @@ describe('formats', () => {
     await typesOf(['{"p":20}'], {}, files);
     for (const name of Object.keys(files.below('topics/_commits/c/=columns')))
       files.delete(`topics/_commits/c/=columns/${name}`);
-    expect(await typesOf(['{"p":20.00}', '{"p":21.00}'], {}, files)).toEqual([
-      'INT64,INT64,INT64',
-      'integer-column: p of t',
-    ]);
-    expect((await typesOf(['{"p":22}'], { 'double.fields': 'p' }, files))[0]).toBe('INT64,INT64,INT64,DOUBLE');
+    expect(await typesOf(['{"p":20.00}', '{"p":21.00}'], {}, files)).toEqual(['INT64,INT64,INT64']);
+    const settings = { 'double.fields': 'p', 'lossy.conversions': 'allow' };
+    expect(await typesOf(['{"p":22}'], settings, files)).toEqual(['INT64,INT64,INT64,DOUBLE']);
+  });
+
+  it('keeps the types that 0.9 has stored until the files are deleted and the offsets are reset', async () => {
+    const files = new Files([['topics/_commits/c/=columns/0a.json', Buffer.from('[["t","p","int64"]]')]]);
+    const reset = () => forgetOffsets(files.store(), configOf({}), 'c', [partition]);
+    await typesOf(['{"p":20.00}'], {}, files).then(reset);
+    expect(await typesOf(['{"p":0.5}'], {}, files)).toEqual(['INT64', expect.stringContaining('reset the offsets')]);
+    for (const name of Object.keys(files.below())) files.delete(`topics/t/${name}`);
+    await reset();
+    expect(await typesOf(['{"p":0.5}'], {}, files)).toEqual(['DOUBLE']);
+  });
+
+  it.for(['Avro', 'Parquet'])('lets later records decide the types of a %s file that is still open', async (format) => {
+    const files = new Files();
+    const { task, refused } = await start(files.store(), { 'format.class': format, 'flush.size': 3 });
+    for (const [i, p] of [null, 20, 19.49].entries()) await task.put([recordOf({ p }, i)]);
+    await task.flush();
+    const rows = await Promise.all(Object.values(files.below()).map(readerOf(format)));
+    expect([rows.flat(), refused]).toEqual([[{ p: null }, { p: 20 }, { p: 19.49 }], []]);
+  });
+
+  it.for([
+    [
+      [19.49, 20],
+      [19.49, 20],
+    ],
+    [[20, 19.49], [20n]],
+  ])('gives the numbers %j of two tasks one type', async ([numbers, expected]) => {
+    const files = new Files();
+    const tasks = await Array.fromAsync([0, 1], () =>
+      start(files.store(), { 'format.class': 'Parquet', 'flush.size': 1 }),
+    );
+    for (const [i, { task }] of tasks.entries()) {
+      await task.open([{ topic: 't', partition: i }]);
+      await task.put([{ ...recordOf({ p: numbers![i] }, 0), origin: { topic: 't', partition: i, offset: 0n } }]);
+    }
+    await Promise.all(tasks.map(({ task }) => task.flush()));
+    const rows = (await Promise.all(Object.values(files.below()).map(parquetRows))).flat();
+    expect([rows.map(({ p }) => p), tasks[1]!.refused.length]).toEqual([expected, 2 - expected!.length]);
+  });
+
+  it('refuses a declared type that has changed, and a decimal that would make its column text', async () => {
+    const { task, problems } = await start(new Files().store(), { 'format.class': 'Parquet', 'flush.size': 1 });
+    const values = [
+      [Decimal.parse('1.5'), 'variableDecimal'],
+      [Decimal.parse('1e-19'), 'variableDecimal'],
+      [1, 'days'],
+    ] as const;
+    for (const [i, [p, id]] of values.entries())
+      await task.put([
+        { ...recordOf({ p }, i), valueSchema: { type: 'struct', fields: [{ name: 'p', schema: schemaOf(id) }] } },
+      ]);
+    expect(problems).toEqual([expect.stringContaining('DECIMAL(38,18)'), expect.stringContaining('would get date')]);
   });
 
   it('gives decimals a fixed length, without which Arrow cannot read a zero', async () => {

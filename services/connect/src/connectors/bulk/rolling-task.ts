@@ -4,7 +4,6 @@ import { consumedValue } from '../../api/consumed-value.ts';
 import { ConnectError, DataError } from '../../api/errors.ts';
 import { partitionKey } from '../../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../../api/record.ts';
-import type { Schema } from '../../data/schema.ts';
 import { ColumnTypes } from './column-types.ts';
 import { type Encoder, sizeOf } from './encoder.ts';
 import { type Format, loadFormat, type Row } from './formats.ts';
@@ -19,11 +18,10 @@ interface OpenFile {
   /** The topic after the transforms. */
   readonly topic: string;
   readonly encoder: Encoder;
-  readonly schema: Schema | undefined;
   readonly rows: unknown[];
+  /** The records of a file with new columns, whose types later records and other tasks may still decide. */
+  readonly records: SinkRecord[] | undefined;
   readonly first: bigint;
-  /** Counts the earlier files with this first offset. A transform can split a record into several schemas. */
-  readonly part: number;
   last: bigint;
 }
 
@@ -66,6 +64,7 @@ const everything = 2n ** 63n - 1n;
 /** Collects records in memory, and commits them to a store as files. */
 export class RollingTask implements SinkTask {
   readonly isRepeatable = true;
+  readonly keepsRecords = true;
   readonly #context: SinkContext<RollingConfig>;
   readonly #options: RollingOptions;
   readonly #layout: Layout;
@@ -78,8 +77,7 @@ export class RollingTask implements SinkTask {
 
   static async start(context: SinkContext<RollingConfig>, options: RollingOptions): Promise<RollingTask> {
     const task = new RollingTask(context, options);
-    const { config, warnings } = context;
-    task.#format = await loadFormat(config, options.isGzipped, { columns: task.#columns, warnings });
+    task.#format = await loadFormat(context.config, options.isGzipped, task.#columns);
     return task;
   }
 
@@ -89,7 +87,7 @@ export class RollingTask implements SinkTask {
     this.#layout = new Layout(context.config);
     const hasSchemas = ['avro', 'parquet'].includes(shortName(context.config['format.class']));
     const directory = this.#layout.columnsOf(context.connector);
-    this.#columns = hasSchemas ? new ColumnTypes(options.store, directory, context) : undefined;
+    this.#columns = hasSchemas ? new ColumnTypes(options.store, directory) : undefined;
     this[consumedValue] = hasSchemas;
   }
 
@@ -184,17 +182,19 @@ export class RollingTask implements SinkTask {
     const siblings = batch.filesIn.get(directory) ?? [];
     let file = siblings.findLast((one) => one.encoder === encoder);
     if (file === undefined) {
-      const part = siblings.filter(({ first }) => first === offset).length;
-      file = { directory, topic: record.topic, encoder, schema, rows: [], first: offset, part, last: everything };
+      const { topic } = record;
+      const isNew = schema !== undefined && this.#columns?.has(partition.topic, topic, columnsOf(schema)) === false;
+      file = { directory, topic, encoder, rows: [], records: isNew ? [] : undefined, first: offset, last: everything };
       checkPath(this.#pathOf(partition, file));
       batch.files.push(file);
       batch.filesIn.set(directory, [...siblings, file]);
     }
-    file.rows.push(data);
+    if (file.records) file.records.push(record);
+    else file.rows.push(data);
     file.last = offset;
     batch.next = offset + 1n;
     batch.records++;
-    batch.bytes += sizeOf(data);
+    batch.bytes += sizeOf(file.records ? record.value : data);
     partition.open = batch;
   }
 
@@ -228,16 +228,20 @@ export class RollingTask implements SinkTask {
   async #upload(): Promise<void> {
     for (const partition of this.#partitions.values()) {
       for (const batch of [...partition.rolled]) {
-        const note = (topic: string, types: Iterable<readonly [string, string]>): void =>
-          this.#columns?.note(partition.topic, topic, types);
-        for (const { topic, schema } of batch.files) if (schema) note(topic, columnsOf(schema));
-        const files = batch.files.map((file) => ({
-          path: this.#pathOf(partition, file),
-          content: () =>
-            file.encoder.file(file.rows, this.#context.clock, (path) => note(file.topic, [[path, 'string']])),
-        }));
+        for (let i = 0; i < batch.files.length; )
+          if (batch.files[i]!.records) batch.files.splice(i, 1, ...(await this.#settle(partition, batch.files[i]!)));
+          else i++;
+        const files = batch.files.map((file, i) => {
+          // A transform can split a record into several schemas.
+          const twins = batch.files
+            .slice(0, i)
+            .filter((one) => one.first === file.first && one.directory === file.directory);
+          return {
+            path: this.#pathOf(partition, file, twins.length),
+            content: () => file.encoder.file(file.rows, this.#context.clock),
+          };
+        });
         batch.staged ??= await partition.journal.stage(files, batch.next, partition.topicId);
-        await this.#columns?.save();
         await this.#context.errors.flush();
         await partition.journal.commit(batch.staged);
         partition.stored = batch.next;
@@ -246,13 +250,34 @@ export class RollingTask implements SinkTask {
     }
   }
 
-  #pathOf(partition: TopicPartition, { directory, encoder, first, last, part }: OpenFile): string {
+  /** Encodes records with the latest types, and stores those. Returns the files that replace this one. */
+  async #settle(partition: Partition, file: OpenFile): Promise<OpenFile[]> {
+    const records = file.records!;
+    const rows = await this.#format(records);
+    const lead = rows.find((row): row is Row => !(row instanceof DataError));
+    if (lead && !(await this.#columns!.add(partition.topic, file.topic, columnsOf(lead.schema!)))) return [file];
+    const [own, others, data]: [SinkRecord[], SinkRecord[], unknown[]] = [[], [], []];
+    for (const [i, row] of rows.entries()) {
+      if (row instanceof DataError) this.#context.errors.report(records[i]!, row);
+      else (row.encoder === lead?.encoder ? own : others).push(records[i]!);
+      if (!(row instanceof DataError) && row.encoder === lead?.encoder) data.push(row.data);
+    }
+    const range = (some: SinkRecord[]) => ({ first: some[0]!.origin.offset, last: some.at(-1)!.origin.offset });
+    if (lead === undefined) return [];
+    const settled = { ...file, ...range(own), encoder: lead.encoder, rows: data, records: undefined };
+    return others.length === 0 ? [settled] : [settled, { ...file, ...range(others), records: others }];
+  }
+
+  #pathOf(partition: TopicPartition, { directory, encoder, first, last }: OpenFile, part = 0): string {
     const name = this.#layout.nameOf(partition, this.#options.namesLastOffset ? [first, last] : [first]);
     return `${directory}/${name}${part === 0 ? '' : `_${part}`}${encoder.extension}`;
   }
 }
 
-/** Makes the tasks continue from the offsets of their consumer group. Closes the store. */
+/**
+ * Makes the tasks continue from the offsets of their consumer group. A topic whose files are gone may get other column
+ * types. Closes the store.
+ */
 export async function forgetOffsets(
   store: Store,
   config: RollingConfig,
@@ -260,10 +285,15 @@ export async function forgetOffsets(
   partitions: readonly TopicPartition[],
 ): Promise<void> {
   try {
+    const layout = new Layout(config);
+    const emptied = new Set(partitions.map(({ topic }) => topic));
     for (const partition of partitions) {
-      const journal = new Journal(store, new Layout(config).journalOf(connector, partition));
-      if ((await journal.recover()) !== undefined) await journal.commit(await journal.stage([], null));
+      const journal = new Journal(store, layout.journalOf(connector, partition));
+      const last = await journal.recover();
+      if (await journal.hasFiles()) emptied.delete(partition.topic);
+      if (last !== undefined) await journal.commit(await journal.stage([], null));
     }
+    for (const topic of emptied) await new ColumnTypes(store, layout.columnsOf(connector)).forget(topic);
   } finally {
     store.close();
   }

@@ -2,9 +2,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { consumedValueOf } from '../../api/consumed-value.ts';
 import { DataError } from '../../api/errors.ts';
 import type { SinkRecord } from '../../api/record.ts';
-import type { Warnings } from '../../api/warnings.ts';
-import { inferSchema, retyped } from '../../data/infer.ts';
+import { Decimal } from '../../data/decimal.ts';
+import { inferSchema, retyped, undetermined } from '../../data/infer.ts';
 import { pathsOfWholeDoubles } from '../../data/json.ts';
+import type { LossHandler } from '../../data/loss.ts';
 import { pathOf } from '../../data/physical.ts';
 import type { Schema } from '../../data/schema.ts';
 import { typeOf } from '../../data/types.ts';
@@ -14,10 +15,12 @@ import type { ColumnTypes } from './column-types.ts';
 /** Records share this object, whose schema later records may widen. They thus fit into one file. */
 export interface SharedSchema {
   schema: Schema;
+  /** The topic and the version of the column types with which the schema agrees. */
+  checked?: { readonly topic: string; readonly version: number | undefined };
 }
 
 export interface SchemaOptions {
-  readonly warnings?: Warnings | undefined;
+  readonly onLoss: LossHandler;
   readonly columns?: ColumnTypes | undefined;
   readonly doubleFields?: readonly string[] | undefined;
 }
@@ -43,7 +46,25 @@ const integersOf: (schema: Schema) => string[] = bySchema((schema) =>
   [...columnsOf(schema)].flatMap(([path, type]) => (type === 'int64' ? path : [])),
 );
 
-/** Chooses the schema under which each record is written. The schema of a value that has none is inferred. */
+/** Files have text for all of these. */
+const stored = (type: string): string => (/^(?:json|uuid|zonedTime|interval)$/.test(type) ? 'string' : type);
+
+/** Values from which these types are inferred. */
+const samples = new Map<unknown, unknown>(
+  Object.entries({
+    boolean: true,
+    int64: 0,
+    double: 0.5,
+    bytes: Buffer.of(),
+    array: [],
+    'instant(milliseconds)': new Date(0),
+  }),
+);
+
+/**
+ * Chooses the schema under which each record is written. The schema of a value that has none is inferred. Readers take
+ * the types of a directory from one file, so no column may get another type than it has in earlier files.
+ */
 export class Schemas {
   readonly #options: SchemaOptions;
   /** The schemas of each consumed topic, with the last used one first. */
@@ -54,7 +75,7 @@ export class Schemas {
     this.#options = options;
   }
 
-  /** Throws a `DataError` if the value has no possible schema. */
+  /** Throws a `DataError` if the value has no possible schema, or would give a column a second type. */
   of(record: SinkRecord): SharedSchema {
     const { origin, valueSchema } = record;
     const known = valueSchema === undefined ? this.#inferred : this.#declared;
@@ -63,6 +84,9 @@ export class Schemas {
       valueSchema === undefined ? this.#widen(shared, record) : isDeepStrictEqual(shared.schema, valueSchema),
     );
     const shared = found ?? { schema: valueSchema ?? this.infer(record) };
+    if (valueSchema !== undefined && !this.#isChecked(shared, record)) this.#check(valueSchema, record);
+    if (!this.#isChecked(shared, record))
+      shared.checked = { topic: record.topic, version: this.#options.columns?.version };
     if (shared !== recent[0])
       known.set(origin.topic, [shared, ...recent.filter((one) => one !== shared)].slice(0, recentMax));
     return shared;
@@ -73,21 +97,60 @@ export class Schemas {
   }
 
   /** A column keeps the type of earlier files where the value allows, and is a double if its text says so. */
-  infer(record: SinkRecord, previous?: Schema): Schema {
+  infer(record: SinkRecord, previous?: SharedSchema): Schema {
     const { columns, doubleFields = [] } = this.#options;
-    const schema = inferSchema(record.value, previous);
-    const doubles = this.#doublesOf(record, schema);
-    if (schema === previous && doubles.length === 0) return schema;
-    return retyped(schema, (path) => {
-      const earlier = [...(columns?.of(record.topic, path) ?? [])];
-      const isDouble = doubles.includes(path) || doubleFields.includes(path) || earlier.includes('double');
-      return isDouble ? 'double' : earlier.length === 1 ? earlier[0] : undefined;
-    });
+    const own = inferSchema(record.value, previous?.schema);
+    const doubles = this.#doublesOf(record, own);
+    if (own === previous?.schema && doubles.length === 0 && this.#isChecked(previous, record)) return own;
+    const isDouble = (path: string): boolean | undefined =>
+      doubles.includes(path) || doubleFields.includes(path) || columns?.of(record.topic, path).includes('double');
+    const typed = retyped(own, (path) => (isDouble(path) ? 'double' : undefined));
+    return this.#check(inferSchema(record.value, this.#completed(typed, record.topic, '')), record);
+  }
+
+  /** Gives a null, an empty array or object, and a number among decimals the type of earlier files. */
+  #completed(given: Schema, topic: string, path: string): Schema {
+    const { columns } = this.#options;
+    const [type, other] = columns?.of(topic, path) ?? [];
+    const scale = other === undefined ? /^decimal\((\d+)\)$/.exec(type ?? '')?.[1] : undefined;
+    const isShorter =
+      given.type === 'int64' || given.type === 'double' || Number(given.parameters?.scale) < Number(scale);
+    if (scale !== undefined && (given === undetermined || isShorter))
+      return inferSchema(new Decimal(1n, Number(scale)));
+    let schema = given;
+    if (type === 'struct' && (given === undetermined || given.fields?.length === 0))
+      schema = inferSchema(Object.fromEntries(columns!.fieldsOf(topic, path).map((name) => [name, null])), given);
+    else if (given === undetermined && other === undefined) schema = inferSchema(samples.get(type));
+    const items = schema.items && this.#completed(schema.items, topic, `${path}[]`);
+    if (items && items !== schema.items) return { ...schema, items };
+    const fields = schema.fields?.map(({ name, schema: part }) => ({
+      name,
+      schema: this.#completed(part, topic, pathOf(path, name)),
+    }));
+    return fields?.some((field, i) => field.schema !== schema.fields?.[i]?.schema) ? { ...schema, fields } : schema;
+  }
+
+  #isChecked({ checked }: SharedSchema, { topic }: SinkRecord): boolean {
+    return checked?.topic === topic && checked.version === this.#options.columns?.version;
+  }
+
+  #check(schema: Schema, { topic, valueSchema }: SinkRecord): Schema {
+    const { columns, onLoss } = this.#options;
+    for (const [path, type] of columns ? columnsOf(schema) : []) {
+      const earlier = columns?.of(topic, path).find((one) => stored(one) !== stored(type));
+      if (earlier === undefined) continue;
+      const first = valueSchema === undefined && type === 'double' ? `add ${path} to double.fields, then ` : '';
+      onLoss(
+        `the column ${path || 'value'} of ${topic} has the type ${earlier} in earlier files, and would get ${type}: ` +
+          `${first}continue in another topics.dir, or delete the topic's files and reset the offsets`,
+      );
+    }
+    return schema;
   }
 
   #widen(shared: SharedSchema, record: SinkRecord): boolean {
     try {
-      shared.schema = this.infer(record, shared.schema);
+      shared.schema = this.infer(record, shared);
       return true;
     } catch (error) {
       if (error instanceof DataError) return false;
@@ -95,24 +158,11 @@ export class Schemas {
     }
   }
 
-  /** Returns the integer columns that become doubles, because the record's JSON has a decimal point there. */
+  /** Returns the new integer columns that become doubles, because the record's JSON has a decimal point there. */
   #doublesOf({ origin, topic }: SinkRecord, schema: Schema): string[] {
-    const { columns, warnings, doubleFields = [] } = this.#options;
-    const bytes = integersOf(schema).length > 0 ? consumedValueOf(origin) : undefined;
-    const paths = bytes ? pathsOfWholeDoubles(bytes, integersOf(schema)) : [];
-    if (paths.length === 0 || !columns?.ignoresPoints(origin.topic)) return paths;
-    for (const path of paths.filter((one) => !doubleFields.includes(one) && !columns.of(topic, one).has('double')))
-      warnings?.reportGap({
-        id: 'integer-column',
-        message: 'numbers with a decimal point stay integers as in earlier files, so a fraction will change their type',
-        place: `${path || 'value'} of ${topic}`,
-        steps: [
-          {
-            kind: 'manual',
-            text: 'Add the fields to double.fields, and write the files again or to another topics.dir.',
-          },
-        ],
-      });
-    return [];
+    const { columns } = this.#options;
+    const open = integersOf(schema).filter((path) => !columns?.of(topic, path).length);
+    const bytes = open.length > 0 && !columns?.ignoresPoints(origin.topic) ? consumedValueOf(origin) : undefined;
+    return bytes ? pathsOfWholeDoubles(bytes, open) : [];
   }
 }

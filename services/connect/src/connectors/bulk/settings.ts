@@ -1,5 +1,6 @@
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import { javaDateFormat } from '../../data/java-date-format.ts';
+import { lossSetting } from '../../data/loss.ts';
 import { problemOf } from '../../data/values.ts';
 
 /** Returns `json` for `Json`, `JsonFormat` and `io.confluent.connect.s3.format.json.JsonFormat`. */
@@ -41,6 +42,7 @@ export const rollingSettings = {
     default: [],
     doc: 'The fields of values without a schema whose whole numbers are doubles in Avro and Parquet, such as items[].price.',
   },
+  ...lossSetting,
   'topics.dir': {
     type: 'string',
     default: 'topics',
