@@ -1,7 +1,7 @@
 // The warnings and settings for what earlier releases left.
 import type { Properties, Schema, SinkRecord } from '@naru/connect';
 import pg from 'pg';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { struct } from '../../../services/connect/src/converters/testing/samples.ts';
 import { schemaOf } from '../../../services/connect/src/data/types.ts';
 import { Route, recordOf } from '../oracle/values-route.ts';
@@ -31,21 +31,24 @@ describe('the SQL sink', () => {
     return (await query('SELECT v::text FROM b_0')).map(({ v }) => v);
   }
 
-  it.for<[string[], string | undefined, string, string?]>([
+  it.for<[string[], string | undefined, string]>([
     [[iso], undefined, iso],
     [[''], undefined, iso],
     [[sql], '0.3.0', sql],
     [[iso], '0.4.0', sql],
-    [[], undefined, sql, 'has no value'],
+    [[], undefined, sql],
     [[], '0.3.0', iso],
-    [[iso, sql], undefined, sql, 'has values'],
     [[iso, sql], '0.3.0', iso],
-  ])('continues a text column that has %j, with column.format=%s', async ([stored, format, expected, warning]) => {
+  ])('continues a text column that has %j, with column.format=%s', async ([stored, format, expected]) => {
     await query('CREATE TABLE b_0 (id serial PRIMARY KEY, v text)');
     for (const text of stored) await query('INSERT INTO b_0 (v) SELECT $1 FROM generate_series(1, 600)', [text]);
     await write(await inProtobuf(row(iso, zoned)), format ? { 'column.format': format } : {});
     expect(await query('SELECT v FROM b_0 ORDER BY id DESC LIMIT 1')).toEqual([{ v: expected }]);
-    expect(/has no value|has values/.exec(route.logs)?.[0]).toBe(warning);
+  });
+
+  it('stops at a column that has both formats', async () => {
+    await query(`CREATE TABLE b_0 AS SELECT unnest('{${iso},${sql}}'::text[]) AS v`);
+    await expect(write(await inProtobuf(row(iso, zoned)))).rejects.toThrow('set column.format');
   });
 
   it.for<[string, Schema, unknown]>([
@@ -71,10 +74,8 @@ describe('the SQL sink', () => {
     const settings = { ...evolving, 'connection.user': 'writer', 'connection.password': 'w' };
     expect(await write(await inProtobuf(row(iso, zoned)), settings)).toEqual([sql]);
     await query('TRUNCATE b_0; ALTER TABLE b_0 ALTER v TYPE timestamp(0) USING NULL');
-    expect(await write([event(iso, zoned)], { ...settings, 'auto.evolve.time.zone': 'true' })).toEqual([
-      sql.slice(0, 19),
-    ]);
-    expect(route.logs).toMatch(/cannot be read.*keeps its type.*receives UTC.*is rounded/s);
+    const lenient = { ...settings, 'auto.evolve.time.zone': 'true', 'lossy.conversions': 'allow' };
+    expect(await write([event(iso, zoned)], lenient)).toEqual([sql.slice(0, 19)]);
   });
 
   it.for<[string, SinkRecord[], Properties, string]>([
@@ -86,13 +87,21 @@ describe('the SQL sink', () => {
     expect((await write([...earlier, event(iso, zoned)], { ...evolving, ...settings })).at(-1)).toBe(expected);
   });
 
-  it('rounds a key unless it is told to fail, and finds its row for a delete', async () => {
+  it("stops at a time with a zone for a column without one, if the database's zone is not UTC", async () => {
+    await query("CREATE TABLE b_0 (v timestamp); ALTER DATABASE postgres SET timezone = 'Asia/Seoul'");
+    onTestFinished(async () => void (await query('ALTER DATABASE postgres RESET timezone')));
+    await expect(write([event(iso, zoned)])).rejects.toThrow('set db.timezone');
+    expect(await write([event(iso, zoned)], { 'db.timezone': 'Asia/Seoul' })).toEqual([sql.replace(' 07', ' 16')]);
+  });
+
+  it('rounds a key only with the setting, and finds its row for a delete', async () => {
     await query('CREATE TABLE b_0 (v timestamp(3) PRIMARY KEY)');
     const keyed = { 'insert.mode': 'upsert', 'pk.mode': 'record_key', 'pk.fields': 'v', 'delete.enabled': 'true' };
     const upsert = recordOf('0', { key: iso, value: {} });
-    expect(await write([upsert], { ...keyed, 'lossy.conversions': 'fail' })).toEqual([]);
-    expect(await write([upsert, upsert], keyed)).toEqual([sql.slice(0, -3)]);
-    expect(await write([recordOf('0', { key: iso })], keyed)).toEqual([]);
+    const lossy = { ...keyed, 'lossy.conversions': 'allow' };
+    expect(await write([upsert], keyed)).toEqual([]);
+    expect(await write([upsert, upsert], lossy)).toEqual([sql.slice(0, -3)]);
+    expect(await write([recordOf('0', { key: iso })], lossy)).toEqual([]);
     expect(route.errors).toEqual([expect.stringContaining('finer fraction')]);
   });
 });

@@ -86,7 +86,7 @@ describe.for([
 
     it('follows a source that gains and loses its key', async () => {
       await enable(settings);
-      const copy = await copyIn(server(), undefined);
+      const copy = await copyIn(server(), undefined, { 'lossy.conversions': 'allow' });
       for (const hasKey of [false, true, false]) {
         await copy.write((id) => (hasKey ? { id } : null));
         expect(await copy.finish()).toBe(hasKey ? '2,new 3,new' : '2,new 2,new 3,new');

@@ -151,20 +151,18 @@ describe.for(testedProducts('PostgreSQL,SQLite'))('without auto.create in $produ
     expect(await target.rows()).toBe('1,a');
   });
 
-  it.runIf(product === 'PostgreSQL')('warns while the role may not take locks', async () => {
+  it.runIf(product === 'PostgreSQL')('stops while the role may not take locks', async () => {
     const target = await targetOf(stage, 'unlocked');
     const privilege = 'EXECUTE ON FUNCTION pg_advisory_xact_lock(bigint)';
     await query("CREATE USER limited PASSWORD 'pass-of-naru'; GRANT ALL ON unlocked TO limited");
-    const warningsAfter = async (sql: string, v: string) => {
-      await query(sql);
-      await target.start({ ...noCreate, 'connection.user': 'limited' });
-      await target.deliver(v);
-      await stage.stopTasks();
-      return target.warnings();
-    };
-    const [warning] = await warningsAfter(`REVOKE ${privilege} FROM PUBLIC`, 'a');
-    expect(warning?.message).toMatch(/cannot reject late.*pg_advisory_xact_lock/);
-    expect(await warningsAfter(`GRANT ${privilege} TO PUBLIC`, 'b')).toEqual([]);
+    const settings = { ...noCreate, 'connection.user': 'limited' };
+    await query(`REVOKE ${privilege} FROM PUBLIC`);
+    await target.send('a');
+    expect(await stage.failureOf(await target.start(settings))).toMatch(/cannot reject.*pg_advisory_xact_lock/);
+    await query(`GRANT ${privilege} TO PUBLIC`);
+    await target.start(settings);
+    await target.deliver('b');
+    expect(await target.warnings()).toEqual([]);
   });
 });
 

@@ -126,6 +126,19 @@ describe.for(products)('the sink for $product', ({ product, start, types }) => {
     expect(await rows('SELECT * FROM notes')).toEqual([[1, 'c', 'long']]);
   });
 
+  it.for(['SqlSink', 'io.debezium.connector.jdbc.JdbcSinkConnector'])('stops at a delete as %s', async (type) => {
+    const name = `undecided${type.length}`;
+    const { 'delete.enabled': _, ...settings } = { ...keyed, ...evolving, 'connector.class': type };
+    await send(name, [
+      [1, { n: 1 }],
+      [1, null],
+    ]);
+    expect(await stage.failureOf(await sink(name, settings))).toContain('set delete.enabled');
+    await sink(name, { ...settings, 'delete.enabled': 'false' });
+    await untilCommitted(name, 2);
+    expect(await texts(['n'], name)).toEqual([['1']]);
+  });
+
   it('fails on a truncate event in a topic with several partitions', async () => {
     await query('CREATE TABLE spread AS SELECT 1 AS id');
     await createTopic(stage.cluster.client, { name: 'spread', partitions: 3 });
@@ -136,12 +149,17 @@ describe.for(products)('the sink for $product', ({ product, start, types }) => {
     expect(await rows('SELECT * FROM spread')).toEqual([[1]]);
   });
 
-  it('changes only existing rows with insert.mode=update', async () => {
+  it('stops at a missing row with insert.mode=update', async () => {
     await query('CREATE TABLE known AS SELECT 1 AS id, 1 AS n');
     const records = [1, 2].map((id) => [null, { id, n: 7 }]);
-    await deliver('known', { 'insert.mode': 'update', 'pk.mode': 'record_value', 'pk.fields': 'id' }, records);
+    const settings = { 'insert.mode': 'update', 'pk.mode': 'record_value', 'pk.fields': 'id' };
+    await send('known', records);
+    expect(await stage.failureOf(await sink('known', settings))).toMatch(
+      /offset 1 .*lacks the row.*insert.mode=upsert/,
+    );
+    await sink('known', { ...settings, 'lossy.conversions': 'allow' });
+    await untilCommitted('known', 2);
     expect(await rows('SELECT * FROM known')).toEqual([[1, 7]]);
-    expect(stage.worker.logs()).toContain('skips records whose row is missing');
   });
 
   it('fails on a refused row, or sets exactly the refused rows aside', async () => {

@@ -99,11 +99,29 @@ describe('PostgreSQL', () => {
     expect(route.logs).toMatch(/a_0\.v.*interval.handling.mode=string/);
   });
 
-  it('keeps writing the numbers of times into the integer columns that it once created', async () => {
-    await fill('interval', '90 minutes');
+  it.for([
+    ['date', '2030-01-31', '21945'],
+    ['time', '01:30:00', '5400000000'],
+  ])('writes a %s into a column of numbers only with the setting', async ([type, text, count]) => {
+    await fill(type!, text!);
     await sql('CREATE TABLE b_0 (id int, v bigint)');
-    await write(await route.capture(server(), 'a'));
-    expect(await rows('SELECT v FROM b_0')).toEqual(['5400000000']);
+    const records = await route.capture(server(), 'a');
+    await write(records, evolving);
+    await write(records, { 'lossy.conversions': 'allow' });
+    expect(route.errors).toEqual([expect.stringContaining('as a number without its unit')]);
+    expect(await rows('SELECT v FROM b_0')).toEqual([count]);
+  });
+
+  it('takes no types from a change event without a schema, and no base64 for bytes', async () => {
+    await write([event(1, { v: 'B88=' }, 'c')], { ...keyed, ...evolving });
+    await sql('CREATE TABLE b_0 (id int PRIMARY KEY, v numeric, d date, b bytea)');
+    const afters = [{ v: 'B88=' }, { d: 21_945 }, { b: 'B88=' }, { w: 'B88=' }, { v: 19.99, d: '2030-01-31' }];
+    await write(
+      afters.map((after, id) => event(id, after, 'c')),
+      { ...keyed, ...evolving },
+    );
+    expect(route.errors).toHaveLength(5);
+    expect(await rows('SELECT id, v, d::text FROM b_0')).toEqual(['4,19.99,2030-01-31']);
   });
 
   it.for(['America/New_York', 'Asia/Seoul'])('polls and writes local times in %s', async (zone) => {
@@ -165,7 +183,10 @@ describe.for(products.slice(1))('$product', ({ product, start }) => {
   it('continues the row of a time whose fraction the key has lost', async () => {
     await sql('CREATE TABLE b_0 (id datetime(3) PRIMARY KEY)');
     const [deleted, kept] = ['2024-05-06 07:00:00.123789', '2024-05-06 07:00:01.456123'];
-    await write([row(deleted, {}), row(kept, {}), row(kept, {}), row(deleted, null)], keyed);
+    await write([row(deleted, {}), row(kept, {}), row(kept, {}), row(deleted, null)], {
+      ...keyed,
+      'lossy.conversions': 'allow',
+    });
     expect(await rows('SELECT CAST(id AS char) FROM b_0')).toEqual([kept.slice(0, -3)]);
     expect(route.errors).toEqual([]);
   });
@@ -247,14 +268,10 @@ function forAllProducts(product: string, { sql, rows, write }: ReturnType<typeof
     expect(await rows('SELECT v FROM b_0')).toEqual(['1.25']);
   });
 
-  it('warns if the database has no negative zero', async () => {
-    await write([typed(-0, { type: 'double' })], evolving);
-    expect(route.logs.includes('negative zero')).toBe(product === 'MariaDB' || product === 'SQLite');
-  });
-
   it('turns a column into text after its source', async () => {
     await sql('CREATE TABLE b_0 (id int PRIMARY KEY, v int)');
-    await write([row(1, { v: 7 }), event(2, { v: '007' })], { ...keyed, ...evolving });
+    const valueSchema = struct({ after: struct({ v: { type: 'string' } }) });
+    await write([row(1, { v: 7 }), { ...event(2, { v: '007' }), valueSchema }], { ...keyed, ...evolving });
     const found = await rows('SELECT v FROM b_0 ORDER BY id');
     expect([found, route.errors.length]).toEqual(product === 'SQLite' ? [['7'], 1] : [['7', '007'], 0]);
   });
@@ -274,11 +291,16 @@ function forAllProducts(product: string, { sql, rows, write }: ReturnType<typeof
     expect(route.errors).toEqual([expect.stringContaining('only a part of the primary key')]);
   });
 
-  it('never stores a placeholder, and warns of it and of a skipped truncation', async () => {
+  it('refuses a placeholder without its row, and a truncation that no setting decides', async () => {
     await sql('CREATE TABLE b_0 (id int PRIMARY KEY, v text)');
     await write([event(1, { v: '__debezium_unavailable_value' }, 'c'), event(null, null, 't')], keyed);
-    expect(await rows('SELECT id FROM b_0 WHERE v IS NULL')).toEqual(['1']);
-    expect(route.logs).toMatch(/truncate.enabled=true.*b_0 lacks the unchanged large value of v/s);
+    // A source that has crashed repeats the last events of a row.
+    await write([event(2, { v: '__debezium_unavailable_value' }), event(2, null, 'd')], keyed);
+    expect(await rows('SELECT id FROM b_0')).toEqual([]);
+    expect(route.errors).toEqual([
+      expect.stringContaining('truncate.enabled'),
+      expect.stringContaining('large value of v'),
+    ]);
   });
 
   it('skips no change event for a foreign key or for a column that only one side has', async () => {

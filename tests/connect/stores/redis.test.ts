@@ -72,7 +72,7 @@ it('continues with a warning if its user may write only the keys of its records'
   expect((await fixture.worker.worker.notes('limited').read()).warnings).toMatchObject([{ id: 'fencing' }]);
 });
 
-it('warns of stale keys after a repair, and reads from its start after a reset', async () => {
+it('stops for stale keys after a repair, and reads from its start after a reset', async () => {
   const { server, cluster, worker } = fixture;
   const settings = { ...sink, topics: 'repaired', 'redis.type': 'string' };
   const warnings = async () => (await worker.worker.notes('repaired').read()).warnings;
@@ -85,7 +85,7 @@ it('warns of stale keys after a repair, and reads from its start after a reset',
   await using producer = cluster.client.producer();
   const repair = { topic: 'repaired', id: 1, connector: 'source', tables: [], start: [1], end: [2] };
   await producer.send({ topic: 'connect-repairs', value: JSON.stringify(repair) });
-  await expect.poll(warnings, patiently).toMatchObject([{ message: expect.stringContaining('stale rows') }]);
+  await untilError(task, /stale rows.*reset the offsets/);
   await task.stop();
   await server.client.del('repaired:stale', 'repaired:kept');
   await worker.worker.alterOffsets(fixture.configOf('repaired', settings), 'reset');

@@ -53,6 +53,8 @@ export interface KeyedTask extends SinkTask {
   readonly stepsForRepairs?: readonly RepairStep[] | undefined;
   /** Marks a sink that also deletes, and so keeps a copy. Says what to delete if the sink cannot apply a repair. */
   readonly copyOf?: ((topic: string) => string) | undefined;
+  /** For a sink that keeps no copy. Throws if it has not been told what to do about a repair. */
+  readonly checkRepair?: ((repair: Repair) => void) | undefined;
 }
 
 /** Something that makes the copy of a topic differ from its source. */
@@ -73,8 +75,10 @@ export interface KeyedHost {
   /** Returns the subscribed topics with the names that the transforms give them, as far as that is predictable. */
   routes(): ReadonlyMap<string, string | undefined>;
   hasRepair(topic: string): boolean;
-  /** Warns if the worker may not read the repairs, which a topic of change events can have. */
+  /** Stops the task if the worker may not read the repairs, which a topic of change events can have. */
   checkAccess(topic: string): Promise<void>;
+  /** Calls `checkRepair` with the repairs that have been announced so far. */
+  checkRepairs(): Promise<void>;
   /** Notes that a record was skipped before its key was known. A running repair then lacks it. */
   noteUnread?(origin: TopicOffset): Promise<void>;
   /** Whether the running repair has missed records, so that a row which it has not written may still be valid. */
@@ -85,6 +89,8 @@ export interface KeyedHost {
   warnOfNoFence(cause: string, steps: readonly RepairStep[]): Promise<void>;
   /** Shows a warning in the status until the next repair of the topic begins. */
   warn(topic: string, difference: Difference): Promise<void>;
+  /** Warns in the same way, and throws an `UnacceptedError` unless an operator has dismissed the warning. */
+  ask(topic: string, difference: Difference): Promise<void>;
 }
 
 export interface KeyedContext<Config> extends SinkContext<Config> {
@@ -114,6 +120,9 @@ export class CopyError extends ConnectError {
     this.origin = origin;
   }
 }
+
+/** A difference that the status shows, and that stops its copy until it is repaired or dismissed. */
+export class UnacceptedError extends CopyError {}
 
 /** Lowers each offset to that of the first record of its partition. */
 export function notBeyond<T extends TopicOffset>(offsets: readonly T[], records: readonly SinkRecord[]): T[] {

@@ -19,6 +19,12 @@ export interface Repair {
   readonly start: readonly number[];
   /** The offsets before which all rows have been written. Undefined while the source still reads them. */
   readonly end?: readonly number[] | undefined;
+  /** Set unless an operator has asked for the repair. */
+  readonly isAutomatic?: true | undefined;
+  /** The latest repair before which rows may have vanished without events, or 0. By default, it is this one. */
+  readonly removalId?: number | undefined;
+  /** Set if another connector writes the topic too, whose rows the repair lacks. */
+  readonly isShared?: true | undefined;
 }
 
 /** An operator's request to copy a table again. */

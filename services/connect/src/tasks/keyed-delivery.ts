@@ -1,6 +1,13 @@
 import type { Consumer, TopicPartition } from '@naru/client';
 import type { AssignedPartition } from '../api/connector.ts';
-import { CopyError, FencedError, type KeyedHost, type KeyedTask, notBeyond } from '../api/keyed-sink.ts';
+import {
+  CopyError,
+  FencedError,
+  type KeyedHost,
+  type KeyedTask,
+  notBeyond,
+  UnacceptedError,
+} from '../api/keyed-sink.ts';
 import { partitionKey } from '../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../api/record.ts';
 import type { SinkPlan } from '../plugins/plan.ts';
@@ -66,6 +73,8 @@ export class KeyedDelivery {
       hasRepair: (topic) => this.#repairs.of({ topic }) !== undefined,
       checkAccess: (topic) => this.#repairs.checkAccess(topic),
       warn: (topic, difference) => this.#repairs.warn(topic, difference),
+      ask: (topic, difference) => this.#repairs.ask(topic, difference),
+      checkRepairs: () => this.#repairs.refresh().then(() => this.#checkRepairs()),
       noteUnread: (origin) => this.noteUnread(origin),
       lacksRecords: (topic) => this.#repairs.lacksRecords(topic),
       confirm: async (partitions) => this.#claims.confirm(this.stamp(await this.#positionsOf(partitions))),
@@ -145,7 +154,8 @@ export class KeyedDelivery {
     if (partitions.length === 0) return;
     const repairs = partitions.map((one) => this.#repairs.of(one));
     const readable = new Set();
-    for (const repair of new Set(repairs)) if (repair && (await this.#repairs.isReadable(repair))) readable.add(repair);
+    for (const repair of new Set(repairs))
+      if (repair && !repair.isShared && (await this.#repairs.isReadable(repair))) readable.add(repair);
     const positions = await this.#positionsOf(partitions);
     const starts = (await this.#gaps?.before(positions)) ?? positions;
     const requests = notBeyond(starts, [...this.#postponed.keys()]).map((one, i) => ({
@@ -209,7 +219,8 @@ export class KeyedDelivery {
     for (const one of partitions) one.endPause(this.#nowMs());
     this.#reader.applyPause();
     // An outage of the topic of repairs must not delay the records of the others.
-    if (this.#task.copyOf) void this.#repairs.refresh();
+    if (this.#task.copyOf || this.#task.checkRepair) void this.#repairs.refresh();
+    this.#checkRepairs();
     if (this.#repairs.hasAny && (await this.#task.needsClaims?.())) for (const one of partitions) one.release();
     await this.claim(partitions.filter((one) => one.state === 'released' || this.#hasNewRepair(one)));
     await this.#passGaps(partitions);
@@ -218,8 +229,27 @@ export class KeyedDelivery {
     if (repairing.length + this.#postponed.size > 0 && (await this.write([], await this.#positionsOf(repairing))))
       for (const one of repairing)
         if (one.state === 'repairing' && one.finishAtMs <= this.#nowMs()) await this.#finish(one);
-    this.#showTrace(partitions.find(({ hold }) => hold?.trace)?.hold?.trace);
+    const stop = await this.#repairs.traceOf(partitions);
+    if (stop !== undefined && !this.#mayWait) throw new RecordFailure(stop);
+    this.#showTrace(stop ?? partitions.find(({ hold }) => hold?.trace)?.hold?.trace);
     this.#maintainAtMs = this.#nowMs() + this.pollMs;
+  }
+
+  #checkRepairs(): void {
+    for (const one of this.#task.checkRepair ? this.#partitions.values() : []) {
+      const repair = this.#repairs.of(one);
+      if (repair) this.#task.checkRepair?.(repair);
+    }
+  }
+
+  /**
+   * Whether the task goes on with other topics while one is stopped. Each attempt at a refused record would repeat the
+   * dead letters after it, and a limit on restarts asks for a failure.
+   */
+  get #mayWait(): boolean {
+    const { sink, errors } = this.#scope.plan;
+    const hasOthers = this.#reader.consumer.subscription().length > 1;
+    return hasOthers && !sink['errors.deadletterqueue.topic.name'] && errors['errors.restart.max'] < 0;
   }
 
   /** Finds a loss that no record follows. It also passes transaction markers, whose expiry would look like a loss. */
@@ -253,13 +283,15 @@ export class KeyedDelivery {
     try {
       if (repair === undefined || !(await this.#task.finishRepair?.(own, repair))) return;
       for (const one of siblings) if (one.state === 'repairing') one.onRepaired();
-      await this.#repairs.clear(topic, 'repair');
+      await this.#repairs.onRepaired(topic);
     } catch (error) {
       if (error instanceof FencedError) return this.#release(error);
       if (isRetriable(error) || this.#scope.lifetime.isClosing) throw error;
       for (const one of siblings) one.finishAtMs = this.#nowMs() + holdMs;
+      if (error instanceof UnacceptedError) return;
       const message = `the stale rows of ${topic} cannot be removed: ${messageOf(error)}`;
-      await this.#repairs.warn(topic, { id: 'repair', message, steps: error instanceof CopyError ? error.steps : [] });
+      const steps = error instanceof CopyError ? error.steps : [];
+      await this.#repairs.stop(topic, { id: 'repair', message, steps, repair: [topic] }, false);
     }
   }
 
@@ -267,19 +299,13 @@ export class KeyedDelivery {
   async #hold(error: CopyError, origin: TopicOffset): Promise<void> {
     const { topic, partition, offset } = origin;
     const one = this.#partitions.get(partitionKey(origin))!;
-    const { plan, spec } = this.#scope;
     const id = `held-${partition}`;
     const message = `the record at offset ${offset} of ${topic}-${partition} cannot be written: ${error.message}`;
-    const isRepeated = one.hold?.offset === offset || Boolean(spec.suspects);
-    // Each attempt would repeat the dead letters after the record, and a limit on restarts asks for a failure.
-    const mayLast =
-      this.#reader.consumer.subscription().length > 1 &&
-      !plan.sink['errors.deadletterqueue.topic.name'] &&
-      plan.errors['errors.restart.max'] < 0;
+    const isRepeated = one.hold?.offset === offset || Boolean(this.#scope.spec.suspects);
     if (isRepeated) await this.#repairs.warn(topic, { id, message, steps: error.steps });
     else await this.#repairs.notify(topic, id, `${message}; the sink waits for a repair by the source`);
     const trace = isRepeated ? `${message}; ${this.#repairs.advice(origin, error.steps)}` : undefined;
-    if (isRepeated && !mayLast) throw new RecordFailure(trace);
+    if (isRepeated && !this.#mayWait) throw new RecordFailure(trace);
     one.onRefused({ offset, untilMs: this.#nowMs() + holdMs, trace });
     this.#dropPostponed(origin);
     this.#reader.moveTo({ topic, partition, offset }, true);

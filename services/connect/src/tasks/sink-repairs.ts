@@ -1,8 +1,8 @@
 import type { Consumer, TopicPartition } from '@naru/client';
 import type { AssignedPartition } from '../api/connector.ts';
-import type { Difference, KeyedTask } from '../api/keyed-sink.ts';
+import { type Difference, type KeyedTask, UnacceptedError } from '../api/keyed-sink.ts';
 import { type Repair, repairCommand } from '../api/repairs.ts';
-import type { RepairStep } from '../api/warnings.ts';
+import type { RepairStep, Warning } from '../api/warnings.ts';
 import type { SinkPlan } from '../plugins/plan.ts';
 import { RepairLog } from '../repairs/repair-log.ts';
 import type { Outcome } from './sink-claims.ts';
@@ -14,15 +14,16 @@ type Standing =
   | 'following'
   /** Retention has deleted records of the repair. */
   | 'too-late'
-  /** The target cannot remove stale rows. */
+  /** The target cannot remove stale rows, or cannot tell them from those of another source. */
   | 'unable';
 
 function standingOf({ partition, grant, repairId }: Outcome, repair: Repair | undefined): Standing {
   if (!repair?.start[partition] || repairId >= repair.id) return 'following';
-  return grant?.repairId === undefined ? 'unable' : 'too-late';
+  if (grant?.repairId !== undefined && !repair.isShared) return 'too-late';
+  return repairId >= (repair.removalId ?? repair.id) ? 'following' : 'unable';
 }
 
-/** The repairs that a sink task knows of, and its warnings about copies. Each warning ends with the next repair. */
+/** The repairs that a sink task knows of, and its warnings and stops for copies. Each ends with the next repair. */
 export class SinkRepairs {
   readonly #scope: TaskScope<SinkPlan>;
   readonly #consumer: Consumer;
@@ -33,6 +34,8 @@ export class SinkRepairs {
   readonly #ids = new Map<string, number>();
   /** The ids of the warnings that may be in the status. */
   readonly #raised = new Set<string>();
+  /** The errors that last until the warnings with these ids end or are dismissed. */
+  readonly #stops = new Map<string, { readonly topic: string; readonly trace: string }>();
 
   constructor(scope: TaskScope<SinkPlan>, consumer: Consumer) {
     this.#scope = scope;
@@ -84,31 +87,67 @@ export class SinkRepairs {
       const standing = standingOf(outcome, repairs[i]);
       this.#ids.set(topic, Math.max(repairId, repairs[i]?.id ?? 0));
       if (grant?.isRepairing) await this.notify(topic, 'repair', `the copy of ${topic} is being repaired`);
-      if (standing === 'unable') await this.#warnOfStaleRows(topic, task);
-      if (standing === 'too-late')
-        await this.warn(topic, {
-          id: 'stale',
-          message: `records of the repair of ${topic} were deleted before this sink read them`,
-        });
+      if (standing === 'unable') await this.#stopForStaleRows(repairs[i]!, task);
+      const message = `records of the repair of ${topic} were deleted before this sink read them`;
+      if (standing === 'too-late') await this.stop(topic, { id: 'stale', message, repair: [topic] });
     }
     // Warnings end after the new ones are raised, so that the status is never empty in between.
     await this.#endOutdated();
     for (const { topic, grant } of outcomes) {
       if (grant === undefined || grant.repairId !== this.#ids.get(topic)) continue;
       await this.clear(topic, 'stale');
-      if (!grant.isRepairing) await this.clear(topic, 'repair');
+      if (!grant.isRepairing) await this.onRepaired(topic);
     }
   }
 
-  async #warnOfStaleRows(topic: string, { copyOf, stepsForRepairs: steps }: KeyedTask): Promise<void> {
+  async onRepaired(topic: string): Promise<void> {
+    for (const id of ['repair', 'rows']) await this.clear(topic, id);
+  }
+
+  async #stopForStaleRows({ topic, isShared }: Repair, { copyOf, stepsForRepairs: steps }: KeyedTask): Promise<void> {
+    if (isShared) {
+      const message = `the copy of ${topic} may keep stale rows, because several connectors write that topic`;
+      const text = 'Give each connector its own topic, or delete the rows that naru verify finds only in the copy.';
+      return void (await this.stop(topic, { id: 'stale', message, steps: [{ kind: 'manual', text }] }));
+    }
     const text = steps
       ? 'Restart the tasks of this connector.'
       : `Stop this connector, delete ${copyOf?.(topic)}, reset the offsets, and resume the connector.`;
     const cause = steps ? ' without tables of its own' : '';
-    await this.notify(topic, 'stale', `${topic} was copied again, but this sink cannot remove its stale rows${cause}`, [
-      ...(steps ?? []),
-      { kind: 'manual', text },
-    ]);
+    const message = `${topic} was copied again, but this sink cannot remove its stale rows${cause}`;
+    await this.stop(topic, { id: 'stale', message, steps: [...(steps ?? []), { kind: 'manual', text }] });
+  }
+
+  /** Raises a warning that stops the task. Returns false if an operator has dismissed it. */
+  async stop(topic: string, warning: Warning, mayBeAccepted = true): Promise<boolean> {
+    const { context, spec } = this.#scope;
+    const id = this.#idOf(topic, warning.id);
+    const dismissal = mayBeAccepted ? `; ${repairCommand(spec.connector, ['--dismiss', id])} accepts this` : '';
+    const advice = this.advice({ topic }, warning.steps ?? [], warning.repair !== undefined);
+    this.#raised.add(id);
+    await context.warnings?.raise({ ...warning, id, message: warning.message + dismissal });
+    this.#stops.set(id, { topic, trace: `${warning.message}; ${advice}${dismissal}` });
+    await this.#endDismissed();
+    return this.#stops.has(id);
+  }
+
+  async ask(topic: string, difference: Difference): Promise<void> {
+    if (!(await this.stop(topic, { ...difference, repair: [topic] }))) return;
+    await this.clear(topic, 'repair');
+    throw new UnacceptedError(difference.message, difference.steps ?? []);
+  }
+
+  /** Returns the error that stops one of these topics. */
+  async traceOf(partitions: readonly TopicPartition[]): Promise<string | undefined> {
+    if (!this.#log?.isForbidden) for (const { topic } of this.#stops.values()) await this.clear(topic, 'access');
+    await this.#endDismissed();
+    return [...this.#stops.values()].find(({ topic }) => partitions.some((one) => one.topic === topic))?.trace;
+  }
+
+  async #endDismissed(): Promise<void> {
+    if (this.#stops.size === 0) return;
+    for (const { id, isDismissed } of (await this.#scope.host.readNotes()).warnings)
+      if (isDismissed) this.#stops.delete(id);
   }
 
   /** Ends the warnings of earlier repairs, and of topics that the connector no longer reads. */
@@ -117,6 +156,7 @@ export class SinkRepairs {
       context,
       plan: { subscription },
     } = this.#scope;
+    for (const [id, { topic }] of this.#stops) if (!id.startsWith(this.#idOf(topic, ''))) this.#stops.delete(id);
     for (const { id } of (await context.warnings?.list()) ?? []) {
       const [, topic, repairId] = /^copy:([^:]+):(\d+):/.exec(id) ?? [];
       if (topic === undefined) continue;
@@ -137,7 +177,8 @@ export class SinkRepairs {
   async checkAccess(topic: string): Promise<void> {
     if (!this.#log?.isForbidden) return this.clear(topic, 'access');
     const text = `Allow the worker's user to read the topic ${this.#log.topic}.`;
-    await this.notify(topic, 'access', `this sink would miss a repair of ${topic}`, [{ kind: 'manual', text }]);
+    const message = `this sink would miss a repair of ${topic}`;
+    await this.stop(topic, { id: 'access', message, steps: [{ kind: 'manual', text }] });
   }
 
   warnOfExpired(topic: string): Promise<void> {
@@ -166,12 +207,14 @@ export class SinkRepairs {
   }
 
   async clear(topic: string, id: string): Promise<void> {
+    this.#stops.delete(this.#idOf(topic, id));
     if (this.#raised.delete(this.#idOf(topic, id))) await this.#scope.context.warnings?.clear(this.#idOf(topic, id));
   }
 
   /** Returns the steps and the command of a repair as the end of an error's text. */
-  advice({ topic }: TopicPartition, steps: readonly RepairStep[]): string {
-    const all = [...steps, { kind: 'command', text: repairCommand(this.#scope.spec.connector, [topic]) }];
+  advice({ topic }: Pick<TopicPartition, 'topic'>, steps: readonly RepairStep[], needsRepair = true): string {
+    const command = { kind: 'command', text: repairCommand(this.#scope.spec.connector, [topic]) };
+    const all = needsRepair ? [...steps, command] : steps;
     const texts = all.map(({ kind, text }) =>
       kind === 'manual' ? text : kind === 'setting' ? `\`set ${text}\`` : `run \`${text}\``,
     );

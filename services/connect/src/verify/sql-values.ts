@@ -37,7 +37,8 @@ const time: Spelling = (value) =>
   withoutZeros(
     plain(value)
       .replace(/(?<=\d)T/, ' ')
-      .replace(/(Z|\+00(:00)?)(?=$| BC)/, ''),
+      .replace(/(Z|\+00(:00)?)(?=$| BC)/, '')
+      .replace(/(?<=:[\d.]+[+-]\d\d):00$/, ''),
   );
 const moment: Spelling = (value) => time(value).replace(/^(\d+-\d\d-\d\d)(?=$| BC)/, '$1 00:00:00');
 

@@ -2,10 +2,11 @@ import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts'
 import type { SinkRecord } from '../../../api/record.ts';
 import { jsonText } from '../../../data/json.ts';
 import { type Database, UniqueError } from '../database.ts';
+import type { Growth } from './copies.ts';
 import type { Refusals } from './refusals.ts';
 import type { Row } from './rows.ts';
 import type { Config } from './settings.ts';
-import { writeRows } from './statements.ts';
+import { MissingRowError, writeRows } from './statements.ts';
 
 /** A row that a repair has not written yet may be in the way of this one. */
 export class StaleConflict extends ConnectError {
@@ -20,9 +21,10 @@ export class StaleConflict extends ConnectError {
 /**
  * Writes the rows of one transaction. Repeated records, and those of different partitions, can violate a unique index
  * that the source never violated. Such a row gives way to a later record of its key, or waits for the other row to
- * change.
+ * change. So does a repeated update that finds its row deleted.
  */
 export class Batch {
+  readonly growth: Growth[] = [];
   readonly #database: Database;
   readonly #config: Config;
   readonly #refusals: Refusals;
@@ -44,7 +46,9 @@ export class Batch {
     this.#rows = rows;
     await this.#write(rows);
     const seen = rows.flatMap((row): Row[] =>
-      row.seenTable && row.action === 'upsert' ? [{ ...row, action: 'insert', table: row.seenTable, cells: [] }] : [],
+      row.seenTable && row.action === 'upsert'
+        ? [{ ...row, action: 'insert', table: row.seenTable, cells: [], copyId: undefined }]
+        : [],
     );
     await writeRows(this.#database, seen, this.#config);
     return [...this.#postponed];
@@ -62,10 +66,12 @@ export class Batch {
       return error;
     });
     await run('RELEASE SAVEPOINT part');
-    if (Array.isArray(result)) for (const row of result) await this.#refusals.incomplete(row);
+    if (Array.isArray(result)) for (const one of result) this.growth.push(one);
     else if (rows.length === 1) {
-      if (!(result instanceof UniqueError && this.#yields(rows[0]!)))
-        await this.#refusals.ofRow(rows[0]!, result, this.#database);
+      const row = rows[0]!;
+      if (result instanceof UniqueError && row.seenTable) throw new StaleConflict(row);
+      const mayYield = result instanceof UniqueError || result instanceof MissingRowError;
+      if (!(mayYield && this.#yields(row))) await this.#refusals.ofRow(row, result, this.#database);
     } else {
       await this.#write(rows.slice(0, rows.length >> 1));
       await this.#write(rows.slice(rows.length >> 1));
@@ -73,7 +79,6 @@ export class Batch {
   }
 
   #yields(row: Row): boolean {
-    if (row.seenTable) throw new StaleConflict(row);
     if (row.action !== 'upsert' || (this.#refusals.skipsRecords && !row.isEvent)) return false;
     const records = [...(this.#merged.get(row) ?? []), row.record];
     const later = this.#successorOf(row);

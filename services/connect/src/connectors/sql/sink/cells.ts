@@ -73,12 +73,17 @@ const encoders: Readonly<Record<Kind, (schema: Schema) => Encode>> = {
 
 const isNested = (kind: Kind): boolean => kind === 'struct' || kind === 'map' || kind === 'array';
 
+/** Connect has one type for times with and without a zone, and capture has the digits of bits as text. */
+const columnKinds = new Map<string, Kind>([
+  [`${logicalTypes.timestamp} instant`, 'timestamp'],
+  ['naru.data.BitString string', 'bits'],
+]);
+
 export const encodingOf: (schema: Schema) => Encoding = bySchema((schema): Encoding => {
   const { kind } = typeOf(schema);
   const items = schema.items && encodingOf(schema.items);
   const type = {
-    // Connect has one type for times with and without a zone.
-    kind: schema.name === logicalTypes.timestamp ? 'timestamp' : kind,
+    kind: columnKinds.get(`${schema.name} ${kind}`) ?? kind,
     scale: schema.name === logicalTypes.decimal ? scaleOf(schema) : undefined,
     items: items === undefined || isNested(items.kind) ? undefined : items.type.kind,
   };

@@ -1,4 +1,4 @@
-import { RetriableError } from '../../../api/errors.ts';
+import { ConnectError, RetriableError } from '../../../api/errors.ts';
 import { type Database, quoteTable, type TableColumn } from '../database.ts';
 import { type EarlierFormat, storedBytes } from './earlier-formats.ts';
 import type { Row } from './rows.ts';
@@ -15,8 +15,6 @@ export interface Question {
   readonly column: TableColumn;
   readonly columns: readonly TableColumn[];
   readonly format: EarlierFormat;
-  /** Whether the sink would now create the column with this type. */
-  readonly hasCurrentType: boolean;
   /** The earlier rows of the batch, which are not yet in their tables. */
   readonly pending: readonly Row[];
 }
@@ -24,13 +22,11 @@ export interface Question {
 /** Finds out from the stored values which columns have the format of 0.3.0. A task reads each column once. */
 export class ColumnFormats {
   readonly #setting: Config['column.format'];
-  readonly #warn: (message: string) => void;
   readonly #answers = new Map<string, boolean>();
   readonly #interrupted = new Set<string>();
 
-  constructor(config: Config, warn: (message: string) => void) {
+  constructor(config: Config) {
     this.#setting = config['column.format'];
-    this.#warn = warn;
   }
 
   /** Returns undefined for a column that has not been examined. */
@@ -39,16 +35,14 @@ export class ColumnFormats {
   }
 
   async examine(database: Database, question: Question): Promise<void> {
-    const { table, column, format, hasCurrentType, pending } = question;
+    const { table, column, format, pending } = question;
     const key = keyOf(table, column, format);
-    let doubt = format.needsEvidence || hasCurrentType ? undefined : 'has no value that shows its format';
     const stored = await sample(database, question).catch((error: Error) => {
       // Neither a missing privilege nor a query that always times out may stop a sink that can write.
       if (error instanceof RetriableError && !this.#interrupted.has(key)) {
         this.#interrupted.add(key);
         throw error;
       }
-      doubt = `cannot be read (${error.message})`;
       return [];
     });
     // A lost connection fails here, so that it decides nothing.
@@ -62,13 +56,12 @@ export class ColumnFormats {
     const hasCurrent = texts.some((text) => format.current.test(text));
     const hasEarlier = texts.some((text) => format.earlier.test(text) && !format.current.test(text));
     if (hasEarlier !== hasCurrent) return void this.#answers.set(key, hasEarlier);
-    this.#answers.set(key, this.#setting === '0.3.0' && (hasEarlier || !format.needsEvidence));
-    if (hasEarlier) doubt = 'has values in the formats of both 0.3.0 and 0.4.0';
-    if (doubt !== undefined && this.#setting === undefined)
-      this.#warn(
-        `the column ${column.name} (${column.declared}) of ${table} ${doubt}, and receives the format of 0.4.0: ` +
-          'set column.format to 0.3.0 or 0.4.0',
+    if (hasEarlier && this.#setting === undefined)
+      throw new ConnectError(
+        `the column ${column.name} (${column.declared}) of ${table} has values in the formats of both 0.3.0 and ` +
+          '0.4.0: set column.format to the one that it is to receive',
       );
+    this.#answers.set(key, this.#setting === '0.3.0' && (hasEarlier || !format.needsEvidence));
   }
 }
 

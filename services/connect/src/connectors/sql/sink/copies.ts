@@ -1,8 +1,8 @@
 import type { ClientLogger } from '@naru/client';
 import type { KeyedHost } from '../../../api/keyed-sink.ts';
-import type { TableName, ValueType } from '../database.ts';
+import { quoteTable, type TableName, type ValueType } from '../database.ts';
 import { type Entry, InternalTable, idOf } from './internal-table.ts';
-import { likelyTable, type Row } from './rows.ts';
+import { likelyTable, type Row, sourceOf } from './rows.ts';
 import type { Session } from './session.ts';
 import type { Config } from './settings.ts';
 import type { TopicState, Writers } from './writers.ts';
@@ -29,7 +29,14 @@ export type Copy = Entry<typeof columns>;
 export interface Shape {
   readonly key?: readonly { name: string }[];
   readonly types?: readonly [string, ValueType][];
+  /** The rows that the sink has added, less those that it has deleted. Any other count shows another writer. */
+  readonly rows?: number;
+  /** The origins of those rows. A repair has only the rows of one of them. */
+  readonly sources?: readonly string[];
 }
+
+/** The id of a copy, and a change of its number of rows. */
+export type Growth = readonly [copyId: string, rows: number];
 
 export const tableOf = (copy: Copy): TableName => ({ schema: copy.schema_name || undefined, name: copy.table_name });
 
@@ -51,6 +58,7 @@ export class Copies {
   readonly #routing: string;
   /** A claim replaces the state of its topic, after which the entries are read again. */
   readonly #cache = new WeakMap<TopicState, Copy[]>();
+  readonly #lastSources = new WeakMap<Copy, string>();
 
   constructor(scope: CopyScope) {
     this.table = new InternalTable(scope.session, { schema: scope.schema, name: 'naru_connect_tables' }, columns);
@@ -84,6 +92,51 @@ export class Copies {
   async update(copy: Copy, changes: Partial<Copy>): Promise<void> {
     this.#cache.delete(this.#stateOf(copy.topic));
     await this.table.update(`id = '${copy.id}'`, changes);
+  }
+
+  /** It must run in a transaction, because the tasks of a topic share its entries. */
+  async reshape(id: string, change: (shape: Shape) => Shape): Promise<void> {
+    const [copy] = await this.table.select(`id = '${id}'`, true);
+    const shape: Shape = JSON.parse(copy?.shape ?? '{}');
+    await this.table.update(`id = '${id}'`, { shape: JSON.stringify({ ...shape, ...change(shape) }) });
+  }
+
+  /** It must run outside of a transaction. */
+  async change(copy: Copy, change: (shape: Shape) => Shape): Promise<void> {
+    this.#cache.delete(this.#stateOf(copy.topic));
+    await this.#scope.session.transaction(() => this.reshape(copy.id, change));
+  }
+
+  /** Notes where a row comes from, and returns its entry. It must run outside of a transaction. */
+  async note(row: Row): Promise<Copy> {
+    const copy = this.cached(row) ?? (await this.load(row.record.origin.topic, row.table));
+    const source = sourceOf(row);
+    if (source === undefined || source === this.#lastSources.get(copy)) return copy;
+    const shape: Shape = JSON.parse(copy.shape);
+    const add = ({ sources = [] }: Shape): Shape => ({ sources: [...new Set([source, ...sources])].slice(0, 2) });
+    if (shape.sources?.length !== 2 && shape.sources?.[0] !== source) {
+      await this.change(copy, add);
+      return this.note(row);
+    }
+    this.#lastSources.set(copy, source);
+    return copy;
+  }
+
+  /** It must be part of the transaction that has written the rows. The order of the ids prevents deadlocks. */
+  async count(growth: readonly Growth[]): Promise<void> {
+    const sums = new Map<string, number>();
+    for (const [id, rows] of growth) sums.set(id, (sums.get(id) ?? 0) + rows);
+    for (const id of [...sums.keys()].sort())
+      await this.reshape(id, ({ rows = 0 }) => ({ rows: rows + sums.get(id)! }));
+  }
+
+  /** Whether the table has as many rows as the sink has left in it, all of one source. Both are read at once. */
+  async hasOnlyOwnRows(copy: Copy): Promise<boolean> {
+    const { dialect, select } = this.#scope.session.database;
+    const count = `SELECT count(*) FROM ${quoteTable(dialect, tableOf(copy))}`;
+    const [row] = await select(`SELECT (${count}), shape FROM ${this.table.quoted} WHERE id = '${copy.id}'`);
+    const { rows, sources = [] }: Shape = JSON.parse(String(row?.[1] ?? '{}'));
+    return Number(row?.[0]) === rows && sources.length < 2;
   }
 
   async forgetRepair(topic: string): Promise<void> {

@@ -1,9 +1,9 @@
 import type { TopicPartition } from '@naru/client';
-import { RetriableError } from '../../../api/errors.ts';
+import { ConnectError, RetriableError } from '../../../api/errors.ts';
 import { type Claim, FencedError, type Grant, type KeyedContext, type KeyedHost } from '../../../api/keyed-sink.ts';
 import type { TopicOffset } from '../../../api/record.ts';
 import type { RepairStep } from '../../../api/warnings.ts';
-import { Copies, type CopyScope } from './copies.ts';
+import { Copies, type CopyScope, type Growth } from './copies.ts';
 import type { InternalTable } from './internal-table.ts';
 import { Migrations } from './migrations.ts';
 import { PartitionLocks } from './partition-locks.ts';
@@ -66,7 +66,12 @@ export class Fence {
     const isExact = config['exactly.once'];
     this.#usesLocks = !lockError && !isExact;
     if (this.#writers === undefined) {
-      const error = isExact ? this.#copies && tableError : (tableError ?? lockError);
+      if (lockError && !isExact)
+        throw new ConnectError(
+          `the database cannot reject the late writes of a replaced task (${lockError.message}): let the role take ` +
+            'locks, set fencing.enabled=true to use a table instead, or accept such writes with fencing.enabled=false',
+        );
+      const error = isExact ? this.#copies && tableError : tableError;
       if (error) await host.warnOfNoFence(error.message, this.steps!);
       return undefined;
     }
@@ -98,6 +103,10 @@ export class Fence {
     return this.#usesLocks ? this.#locks.transaction(ends, work) : this.#scope.session.transaction(work);
   }
 
+  async count(growth: readonly Growth[]): Promise<void> {
+    await this.#copies?.count(growth);
+  }
+
   get #writers(): Writers | undefined {
     const { writers } = this.#scope;
     return this.#lacking.has(writers.table) ? undefined : writers;
@@ -107,7 +116,7 @@ export class Fence {
   async #openTables(hasRepair: boolean): Promise<Error | undefined> {
     const { config, session, schema, writers, log } = this.#scope;
     const publication = await session.database.publicationOfNewTables?.(schema);
-    // Only `auto.repair` and an operator's command start a repair, which cannot do without the tables.
+    // A repair cannot do without the tables.
     const mayCreate = config['fencing.enabled'] ?? ((config['auto.create'] || hasRepair) && publication === undefined);
     let failure: Error | undefined;
     this.#awaited = [];

@@ -70,7 +70,7 @@ export class Migrations implements TableGuard {
       const isSame = dialect.typeName(old, false) === dialect.typeName(type, false);
       if (column === undefined || column.generation === 'expression' || hasType(column, type, dialect))
         types.set(cell.name, type);
-      else if (row.isEvent && receivesCount(column, type, config)) changed.set(cell, 'unrelated');
+      else if (row.isEvent && receivesCount(column, type, config, dialect)) changed.set(cell, 'unrelated');
       else if (isSame) types.set(cell.name, type);
       else changed.set(cell, areRelated(old, type) ? 'related' : 'unrelated');
     }
@@ -81,13 +81,15 @@ export class Migrations implements TableGuard {
         // Each value is still checked, so a related type is as good until one does not fit.
         if (!(error instanceof CopyError) || hasNewKey || unrelated.length > 0) throw error;
       });
-    for (const cell of row.isEvent && config['lossy.conversions'] !== 'allow' ? unrelated : [])
-      await this.#warnOfType(row, cell, findColumn(columns, cell.name)!);
+    if (row.isEvent && config['lossy.conversions'] !== 'allow' && unrelated[0])
+      throw this.#typeError(row, unrelated[0], findColumn(columns, unrelated[0].name)!);
     const key = hasNewKey ? shape.key : row.keys.map(({ name }) => ({ name }));
-    const text = JSON.stringify({ key, types: [...types] });
-    if (text !== copy.shape) {
+    const layout: Shape = { ...(key && { key }), types: [...types] };
+    // The count of a table that was dropped would hide the rows of others in the next one.
+    const isDropped = columns.length === 0 && Boolean(shape.rows) && !(await hasRows(session.database, row.table));
+    if (isDropped || JSON.stringify([key, layout.types]) !== JSON.stringify([shape.key, shape.types])) {
       await writers.check(origin);
-      await this.#copies.update(copy, { shape: text });
+      await this.#copies.change(copy, () => (isDropped ? { ...layout, rows: 0, sources: [] } : layout));
       copy = await this.#copies.load(origin.topic, row.table);
     }
     if (!this.#compared.has(copy)) this.#compared.set(copy, new WeakSet());
@@ -161,14 +163,14 @@ export class Migrations implements TableGuard {
     return parts.join(' and ');
   }
 
-  #warnOfType({ record, table }: Row, { encoding }: Cell, { name, declared }: TableColumn): Promise<void> {
-    const { host, config, session } = this.#scope;
+  #typeError({ table }: Row, { encoding }: Cell, { name, declared }: TableColumn): CopyError {
+    const { config, session } = this.#scope;
     const type = session.database.dialect.typeName(encoding!.type, false);
-    return host.warn(record.origin.topic, {
-      id: `type-${name}`,
-      message: `the column ${name} of ${table.name} has the type ${declared}, but receives values of the type ${type}`,
-      steps: config['auto.evolve'] ? [] : [evolveStep],
-    });
+    return new CopyError(
+      `the column ${name} of ${table.name} has the type ${declared}, but receives values of the type ${type}: ` +
+        'change the column, or accept the difference with lossy.conversions=allow',
+      config['auto.evolve'] ? [] : [evolveStep],
+    );
   }
 }
 

@@ -2,7 +2,7 @@ import type { TimeZone } from '../../../data/time-zone.ts';
 import type { ColumnType, ValueType } from '../database.ts';
 import type { Encoding } from './cells.ts';
 
-/** The one problem that is not an error by default, because most clocks are finer than some columns. */
+/** If this loss is allowed, the row is found by its rounded value. */
 export const finerFraction = 'has a finer fraction of a second';
 
 /** Says that a column would not keep a value. */

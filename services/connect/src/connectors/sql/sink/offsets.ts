@@ -1,5 +1,5 @@
 import type { TopicPartition } from '@naru/client';
-import { DataError, RetriableError } from '../../../api/errors.ts';
+import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts';
 import type { TopicOffset } from '../../../api/record.ts';
 import type { Database } from '../database.ts';
 
@@ -17,22 +17,23 @@ export class OffsetsTable {
     this.#connector = connector;
   }
 
-  /**
-   * Needs no privilege to create or alter tables if the table exists, and tolerates that another task creates it.
-   * Returns whether it has the column for the ids of topics, which version 0.3 did not create.
-   */
-  async ensure(): Promise<boolean> {
+  /** Needs no privilege to create or alter tables if the table exists, and tolerates that another task creates it. */
+  async ensure(): Promise<void> {
     const { dialect, columns, run } = this.#database;
     const names = async (): Promise<string[]> => (await columns({ name: this.#name })).map(({ name }) => name);
     const before = await names();
-    if (before.includes('topic_id')) return true;
+    if (before.includes('topic_id')) return;
     const text = dialect.typeName({ kind: 'string' }, true);
     const create = `CREATE TABLE ${this.#table} (connector ${text}, topic ${text}, kafka_partition INTEGER,
       next_offset BIGINT NOT NULL, topic_id ${text}, PRIMARY KEY (connector, topic, kafka_partition))`;
-    await run(before.length === 0 ? create : `ALTER TABLE ${this.#table} ADD topic_id ${text}`).catch(async (error) => {
-      if (error instanceof RetriableError || (await names()).length === 0) throw error;
+    const sql = before.length === 0 ? create : `ALTER TABLE ${this.#table} ADD topic_id ${text}`;
+    await run(sql).catch(async (error) => {
+      if (error instanceof RetriableError) throw error;
+      if (!(await names()).includes('topic_id'))
+        throw new ConnectError(
+          `exactly.once needs a table for offsets and topic ids (${error.message}): run \`${sql}\``,
+        );
     });
-    return (await names()).includes('topic_id');
   }
 
   async topicId({ topic, partition }: TopicPartition): Promise<string | undefined> {

@@ -22,8 +22,11 @@ export interface Row {
   hasPartialKey: boolean;
   /** Whether the source table has no key, so that a delete identifies its row by all of its cells. */
   readonly isKeyless: boolean;
+  isInRepair: boolean;
   /** Where a running repair collects the keys of the table. */
   seenTable: TableName | undefined;
+  /** The copy that counts the rows which this one adds or deletes. */
+  copyId: string | undefined;
 }
 
 /** If a table does not match a schema or the table of a change event, it fails all records alike and is at fault. */
@@ -49,6 +52,8 @@ export function rowMapper(config: Config): (record: SinkRecord) => Row[] {
     const action = event?.op === 't' ? 'truncate' : content.value === null ? 'delete' : config['insert.mode'];
     if (action === 'delete' && config['delete.enabled'] === undefined)
       throw new DataError('the record deletes a row: set delete.enabled to true, or to false to skip such records');
+    if (action === 'truncate' && config['truncate.enabled'] === undefined && config['delete.enabled'] !== false)
+      throw new DataError('the record deletes all rows: set truncate.enabled to true, or to false to keep them');
     if ((action === 'delete' || action === 'truncate') && !config[`${action}.enabled`]) return [];
     // The delete event before this tombstone has named the table and deleted the row.
     if (value === null && config['table.name.format'].includes('{source.')) return [];
@@ -67,7 +72,9 @@ export function rowMapper(config: Config): (record: SinkRecord) => Row[] {
       isEvent: event !== undefined,
       hasPartialKey: false,
       isKeyless,
+      isInRepair: false,
       seenTable: undefined,
+      copyId: undefined,
     });
     if (action === 'truncate') return [rowOf(action, [], [])];
     const keys = isKeyless ? [] : keyCells(record, content, config);
@@ -124,6 +131,13 @@ export function isChangeEvent(value: unknown): value is Fields {
     isFields(value.source) &&
     /^[crudt]$/.test(typeof value.op === 'string' ? value.op : '')
   );
+}
+
+/** Tells apart the connectors, and the other producers, that write one topic. A tombstone shows nothing. */
+export function sourceOf({ isEvent, record: { value } }: Row): string | undefined {
+  if (!isEvent) return value === null ? undefined : '';
+  const { name, db } = (value as Fields).source as Fields;
+  return `${name}/${db}`;
 }
 
 function expand(format: string, topic: string, event: Fields | undefined): string {

@@ -1,5 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: table formats have such placeholders.
+import { ConnectError } from '../../../api/errors.ts';
 import type { PluginConfig, PluginSettings, Properties } from '../../../api/plugin.ts';
+import type { Repair } from '../../../api/repairs.ts';
 import { lossSetting } from '../../../data/loss.ts';
 import { defaultPlaceholder } from '../../postgres/settings.ts';
 import { connectionSettings, zoneSetting } from '../connection.ts';
@@ -43,8 +45,7 @@ export const settings = {
   },
   'truncate.enabled': {
     type: 'boolean',
-    default: false,
-    doc: 'Whether a truncate event deletes all rows or is skipped.',
+    doc: 'Whether a truncate event deletes all rows or is skipped. If this is not set, it is an error unless `delete.enabled` is false.',
   },
   'auto.create': { type: 'boolean', default: false, doc: 'Whether missing tables are created.' },
   'auto.evolve': {
@@ -57,11 +58,7 @@ export const settings = {
     default: false,
     doc: 'Whether `auto.evolve` turns `timestamp` into `timestamptz` even if the task has not seen the source gain a zone.',
   },
-  'lossy.conversions': {
-    type: 'string',
-    oneOf: lossSetting['lossy.conversions'].oneOf,
-    doc: `${lossSetting['lossy.conversions'].doc} By default, \`warn\` for the fraction of a second, and otherwise \`fail\`.`,
-  },
+  ...lossSetting,
   'column.format': {
     type: 'string',
     oneOf: ['0.3.0', '0.4.0'],
@@ -122,7 +119,7 @@ export function keepsCopies(config: Config): boolean {
   return config['delete.enabled'] === true && config['insert.mode'] === 'upsert';
 }
 
-/** Moves Debezium's settings to Confluent's names. Debezium's class name also selects its defaults. */
+/** Moves Debezium's settings to Confluent's names. Debezium's class name also folds names by default. */
 export function unified(config: Config, properties: Properties): Config {
   const offForDebezium = properties['connector.class']?.startsWith('io.debezium.') ? false : undefined;
   const evolves = config['schema.evolution'] === 'basic';
@@ -134,11 +131,21 @@ export function unified(config: Config, properties: Properties): Config {
     'pk.mode': config['primary.key.mode'] ?? config['pk.mode'],
     'pk.fields': config['primary.key.fields'] ?? config['pk.fields'],
     'fields.whitelist': config['field.include.list'] ?? config['fields.whitelist'],
-    'delete.enabled': config['delete.enabled'] ?? offForDebezium,
     'auto.create': config['auto.create'] || evolves,
     'auto.evolve': config['auto.evolve'] || evolves,
     'quote.sql.identifiers': folds ? 'never' : config['quote.sql.identifiers'],
   };
+}
+
+/** Without a copy, the sink can neither remove the rows that have vanished nor, if it inserts, replace the others. */
+export function checkRepair(config: Config, { topic, id, removalId = id, isAutomatic, start }: Repair): void {
+  if (!isAutomatic || start.every((offset) => offset === 0)) return;
+  if (removalId === 0 && config['insert.mode'] !== 'insert') return;
+  const cause = removalId === 0 ? 'writes all rows again' : 'may have lost rows without events, as in TRUNCATE';
+  throw new ConnectError(
+    `the source of ${topic} ${cause}: set delete.enabled=true, insert.mode=upsert and pk.mode=record_key to keep ` +
+      'a copy, or delete.enabled=false to keep every row that is written',
+  );
 }
 
 export function validate(given: Config, properties: Properties): Record<string, string> {

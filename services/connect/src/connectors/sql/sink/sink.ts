@@ -15,7 +15,7 @@ import { partitionKey } from '../../../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../../../api/record.ts';
 import type { Repair } from '../../../api/repairs.ts';
 import type { RepairStep } from '../../../api/warnings.ts';
-import { gapHandler, lossHandler } from '../../../data/loss.ts';
+import { lossHandler } from '../../../data/loss.ts';
 import { TimeZone } from '../../../data/time-zone.ts';
 import { connectTimeoutMs } from '../../postgres/client.ts';
 import { openDatabase, warnOfUnusedParameters } from '../connection.ts';
@@ -24,9 +24,9 @@ import { ColumnFormats } from './column-formats.ts';
 import { Fence } from './fence.ts';
 import { OffsetsTable } from './offsets.ts';
 import { Refusals } from './refusals.ts';
-import { type Row, rowMapper } from './rows.ts';
+import { isChangeEvent, type Row, rowMapper } from './rows.ts';
 import { Session } from './session.ts';
-import { type Config, keepsCopies, settings, unified, validate } from './settings.ts';
+import { type Config, checkRepair, keepsCopies, settings, unified, validate } from './settings.ts';
 import { type SinkScope, Tables } from './tables.ts';
 
 /** Writes records to the tables of PostgreSQL, MySQL or SQLite. */
@@ -67,6 +67,7 @@ class SqlSinkTask implements KeyedTask {
   readonly [keyed] = true;
   readonly claim: KeyedTask['claim'];
   readonly copyOf: KeyedTask['copyOf'];
+  readonly checkRepair: KeyedTask['checkRepair'];
   readonly #scope: SinkScope;
   readonly #context: KeyedContext<Config>;
   readonly #session: Session;
@@ -81,27 +82,22 @@ class SqlSinkTask implements KeyedTask {
   constructor(context: KeyedContext<Config>) {
     this.#context = context;
     const { config, log } = context;
-    const changed = { id: 'changed', message: 'values were changed to fit their columns' };
-    const onLoss = gapHandler(config['lossy.conversions'] ?? 'fail', context, changed);
-    const [onRounded, warn] = [gapHandler('warn', context, changed), lossHandler('warn', log)];
-    const [zone, formats] = [new TimeZone(config['db.timezone']), new ColumnFormats(config, warn)];
     this.#scope = {
       config,
       log,
-      zone,
-      onLoss,
-      onRounded,
-      warn,
-      formats,
+      zone: new TimeZone(config['db.timezone']),
+      onLoss: lossHandler(config['lossy.conversions'] === 'allow' ? 'allow' : 'fail', log),
+      formats: new ColumnFormats(config),
       refusedChanges: new Set(),
       localColumns: new Set(),
     };
     this.#session = new Session(config, context.signal);
-    this.#refusals = new Refusals(context, warn, (topic) => this.#isRepairing(topic));
+    this.#refusals = new Refusals(context, (topic) => this.#isRepairing(topic));
     this.#rowsOf = rowMapper(config);
     if (config['fencing.enabled'] !== false) this.claim = (claims) => this.#claimAndWait(claims);
     if (keepsCopies(config))
       this.copyOf = (topic) => `the rows of ${topic} (or their table, if its key or types have changed)`;
+    else if (config['delete.enabled'] !== false) this.checkRepair = (repair) => checkRepair(config, repair);
   }
 
   get stepsForRepairs(): readonly RepairStep[] | undefined {
@@ -111,18 +107,14 @@ class SqlSinkTask implements KeyedTask {
   /** Connects even without `exactly.once`, so that a wrong password is reported before the first record. */
   open(partitions: readonly AssignedPartition[]): Promise<TargetOffset[]> {
     return this.#session.connected(async () => {
-      await this.#refusals.clearAccepted();
       const offsets = this.#offsets();
-      const hasIds = await offsets?.ensure();
-      if (hasIds === false)
-        this.#scope.warn('the table of offsets needs the text column topic_id to notice a recreated topic');
+      await offsets?.ensure();
       const stored: TargetOffset[] = [];
       for (const partition of partitions) {
         const offset = await offsets?.read(partition);
         this.#positions.set(partitionKey(partition), offset ?? 0n);
-        this.#topicIds.set(partition.topic, hasIds ? partition.topicId : undefined);
-        if (offset !== undefined)
-          stored.push({ ...partition, offset, topicId: hasIds ? await offsets?.topicId(partition) : undefined });
+        this.#topicIds.set(partition.topic, partition.topicId);
+        if (offset !== undefined) stored.push({ ...partition, offset, topicId: await offsets?.topicId(partition) });
       }
       return stored;
     });
@@ -190,6 +182,9 @@ class SqlSinkTask implements KeyedTask {
     const offsets = this.#offsets();
     const exactEnds = offsets ? this.#endsOf(records, ends) : [];
     await this.#fence?.checkClaims(ends);
+    // An inserted row of a repair could not be taken back.
+    if (this.checkRepair && records.some(({ value }) => isChangeEvent(value) && value.op === 'r'))
+      await this.#context.host?.checkRepairs();
     const rows = await this.#prepare(records);
     const batch = new Batch(this.#session.database, this.#context.config, this.#refusals, mayPostpone && !offsets);
     let postponed: SinkRecord[] = [];
@@ -202,6 +197,7 @@ class SqlSinkTask implements KeyedTask {
         origin.offset >= (written.get(partitionKey(origin)) ?? 0n);
       postponed = await batch.write(offsets ? rows.filter(isNew) : rows);
       await this.#context.errors.flush();
+      await this.#fence?.count(batch.growth);
       return postponed.length === 0 ? ends : notBeyond(ends, postponed);
     };
     await (this.#fence?.advance(ends, work) ?? this.#session.transaction(work));
@@ -244,11 +240,10 @@ class SqlSinkTask implements KeyedTask {
       try {
         const own = this.#rowsOf(record);
         if (length === 0 && own[0]?.isEvent && this.copyOf) await this.#context.host?.checkAccess(record.origin.topic);
-        if (own.length === 0 || (own[0]!.isEvent && !record.valueSchema)) await this.#refusals.checkEvent(record);
         for (const row of own) {
           if (!(await tables.fit(row, rows))) continue;
           if (row.action === 'truncate') await this.#checkOrder(record.origin.topic);
-          if (this.#isRepairing(record.origin.topic)) row.seenTable = await staleRows?.seenTableOf(row);
+          if (staleRows) await staleRows.mark(row);
           rows.push(row);
         }
       } catch (error) {

@@ -17,7 +17,8 @@ const unlogged = '_unlogged';
 /**
  * Removes the rows that a repair does not write again. The written keys are collected in a table of the database, so
  * that the copy stays readable and the memory of the task does not grow. Removing the other rows before the end is
- * always right, because each row that should exist is still to come.
+ * always right, because each row that should exist is still to come. Only an operator's repair deletes rows of a table
+ * that another writer may have added rows to.
  */
 export class StaleRows {
   readonly #scope: CopyScope;
@@ -28,8 +29,16 @@ export class StaleRows {
     this.#copies = copies;
   }
 
-  /** Returns where the key of a row must be noted. It must run outside of a transaction. */
-  async seenTableOf(row: Row): Promise<TableName | undefined> {
+  /** Says where a row is counted and noted. It must run outside of a transaction. */
+  async mark(row: Row): Promise<void> {
+    const { topic } = row.record.origin;
+    row.isInRepair = this.#scope.writers.topics.get(topic)?.isRepairing ?? false;
+    if (row.isInRepair) row.seenTable = await this.#seenTableOf(row);
+    row.copyId = (await this.#copies.note(row)).id;
+  }
+
+  /** Returns where the key of a row must be noted. */
+  async #seenTableOf(row: Row): Promise<TableName | undefined> {
     const { origin } = row.record;
     const copy = this.#copies.cached(row) ?? (await this.#copies.load(origin.topic, row.table));
     if (copy.begun_repair >= this.#repairIdOf(copy)) return copy.seen_table ? this.#named(copy.seen_table) : undefined;
@@ -38,13 +47,13 @@ export class StaleRows {
       copy,
       row.keys.map(({ column }) => column!),
     );
-    return this.seenTableOf(row);
+    return this.#seenTableOf(row);
   }
 
   /** Deletes the rows that the running repair has not written so far. */
   async sweep(own: TopicPartition, table: TableName): Promise<void> {
     const { session, writers, host } = this.#scope;
-    const { dialect, run, select, columns } = session.database;
+    const { dialect, select, columns } = session.database;
     const copy = await this.#copies.load(own.topic, table);
     if (copy.seen_table === '' || copy.begun_repair < this.#repairIdOf(copy)) return;
     const [target, seen] = [table, this.#named(copy.seen_table)].map((name) => quoteTable(dialect, name));
@@ -53,11 +62,8 @@ export class StaleRows {
       one.isKey ? [] : dialect.quote(one.name),
     );
     const same = keys.map((key) => `${seen}.${key} = ${target}.${key}`).join(' AND ');
-    const stale = `FROM ${target} WHERE NOT EXISTS (SELECT 1 FROM ${seen} WHERE ${same})`;
-    const deletes =
-      (await hasRows(session.database, table)) &&
-      !(await host.lacksRecords?.(own.topic)) &&
-      !(await this.#isShared(copy));
+    const isSeen = `EXISTS (SELECT 1 FROM ${seen} WHERE ${same})`;
+    const stale = `FROM ${target} WHERE NOT ${isSeen}`;
     const hasLostKeys = async (): Promise<boolean> =>
       copy.seen_table.endsWith(unlogged) &&
       (await select(`SELECT 1 FROM ${seen} WHERE ${keys[0]} IS NULL`)).length === 0;
@@ -65,11 +71,16 @@ export class StaleRows {
       await this.restart(own, copy);
       throw new FencedError([own]);
     }
-    if (deletes) await this.#checkReferences(copy, stale);
+    const isFilled = await hasRows(session.database, table);
+    const mayBeStale = isFilled && !(await host.lacksRecords?.(own.topic));
+    const isStale = mayBeStale && (await select(`SELECT 1 ${stale} LIMIT 1`)).length > 0;
+    const deletes = isStale && (await this.#mayDelete(copy));
     await writers.exclusively(own, async () => {
       // Behind a pooler, this session survives a crash of the server.
       if (await hasLostKeys()) throw new FencedError([own]);
-      const rows = deletes ? await run(`DELETE ${stale}`) : 0;
+      const rows = deletes ? await this.#delete(own, copy, `DELETE ${stale}`) : 0;
+      const written = isFilled ? Number(await select(`SELECT count(*) FROM ${target} WHERE ${isSeen}`)) : 0;
+      await this.#copies.reshape(copy.id, () => ({ rows: written, ...(deletes && { sources: [] }) }));
       await this.#copies.update(copy, { seen_table: '' });
       this.#scope.log.info({ table: target, rows }, 'removing the rows that a repair has not written');
     });
@@ -79,15 +90,13 @@ export class StaleRows {
   /** Starts the running repair again. The statements of `erasure` discard what the repair will write again. */
   async restart(own: TopicPartition, copy: Copy, erasure: readonly string[] = []): Promise<void> {
     const { session, writers } = this.#scope;
-    if (erasure.length > 0) {
-      if (await this.#isShared(copy))
-        throw new CopyError(`the rows of ${copy.table_name} do not fit its new key or types`, [ownTable]);
-      await this.#checkReferences(copy);
-    }
+    if (erasure.length > 0 && !(await this.#mayDelete(copy)))
+      throw new CopyError(`the rows of ${copy.table_name} do not fit its new key or types`, []);
     await writers.exclusively(own, async () => {
       await writers.rewind(own);
       await this.#copies.forgetRepair(own.topic);
-      for (const sql of erasure) await session.database.run(sql);
+      for (const sql of erasure)
+        await (sql.startsWith('DELETE') ? this.#delete(own, copy, sql) : session.database.run(sql));
     });
   }
 
@@ -105,8 +114,8 @@ export class StaleRows {
       else if (!(await host.lacksRecords?.(own.topic))) await this.#begin(own, copy, []);
     }
     if (!isComplete)
-      await host.warn(own.topic, {
-        id: 'unknown-tables',
+      await host.ask(own.topic, {
+        id: 'rows',
         message: `stale rows of ${own.topic} remain in the tables to which the repair has written no row`,
         steps: [{ kind: 'manual', text: `Empty these tables, and write ${own.topic} to a single table.` }],
       });
@@ -118,14 +127,14 @@ export class StaleRows {
   async #begin(own: TopicPartition, copy: Copy, keys: readonly TableColumn[]): Promise<void> {
     const { session, writers } = this.#scope;
     const table = quoteTable(session.database.dialect, tableOf(copy));
-    const mayBeStale = (await hasRows(session.database, tableOf(copy))) && !(await this.#isShared(copy));
+    const mayBeStale = await hasRows(session.database, tableOf(copy));
     const seen = mayBeStale && keys.length > 0 ? await this.#createSeenTable(table, keys) : '';
-    const empties = mayBeStale && seen === '';
-    if (empties) await this.#checkReferences(copy);
+    const empties = mayBeStale && seen === '' && (await this.#mayDelete(copy));
     await writers
       .exclusively(own, async () => {
         await this.#copies.update(copy, { begun_repair: BigInt(this.#repairIdOf(copy)), seen_table: seen });
-        if (empties) await session.database.run(`DELETE FROM ${table}`);
+        if (empties) await this.#delete(own, copy, `DELETE FROM ${table}`);
+        if (empties || !mayBeStale) await this.#copies.reshape(copy.id, () => ({ rows: 0, sources: [] }));
       })
       .catch(async (error) => {
         // After a transient failure, the transaction may have been committed.
@@ -174,23 +183,37 @@ export class StaleRows {
     );
   }
 
-  /** Warns if the rows of the topic cannot be told from those of another. */
-  async #isShared(copy: Copy): Promise<boolean> {
+  /** Throws unless the rows may be deleted, or an operator has chosen to keep them. */
+  async #mayDelete(copy: Copy): Promise<boolean> {
+    const { host, config } = this.#scope;
     const other = await this.#copies.otherTopicIn(copy);
-    if (other === undefined) return false;
-    await this.#scope.host.warn(copy.topic, {
-      id: 'shared',
-      message: `stale rows of ${copy.topic} remain in ${copy.table_name}, because that table also has rows of ${other}`,
-      steps: [ownTable],
-    });
-    return true;
+    let cause: string;
+    if (other !== undefined) cause = `that table also has rows of ${other}`;
+    else if (this.#isAutomatic(copy) && config['truncate.enabled'] === false) cause = 'truncate.enabled is false';
+    else if (this.#isAutomatic(copy) && !(await this.#copies.hasOnlyOwnRows(copy)))
+      cause = 'they may be those of another writer, which only a repair that you request deletes';
+    else return this.#checkReferences(copy).then(() => true);
+    const message = `${copy.table_name} keeps rows that the source of ${copy.topic} may not have, because ${cause}`;
+    await host.ask(copy.topic, { id: 'rows', message, steps: other === undefined ? [] : [ownTable] });
+    return false;
+  }
+
+  /** Rolls its transaction back if another writer has added a row since `#mayDelete`. */
+  async #delete(own: TopicPartition, copy: Copy, sql: string): Promise<number> {
+    const rows = await this.#scope.session.database.run(sql);
+    await this.#copies.count([[copy.id, -rows]]);
+    if (this.#isAutomatic(copy) && !(await this.#copies.hasOnlyOwnRows(copy))) throw new FencedError([own]);
+    return rows;
+  }
+
+  #isAutomatic({ topic }: Copy): boolean {
+    return this.#scope.writers.topics.get(topic)?.isAutomatic ?? true;
   }
 
   /** A delete could cascade to rows of other tables, which the repair would not restore. */
-  async #checkReferences(copy: Copy, rows?: string): Promise<void> {
-    const { constraints, select } = this.#scope.session.database;
+  async #checkReferences(copy: Copy): Promise<void> {
+    const { constraints } = this.#scope.session.database;
     if (!this.#scope.config['foreign.key.checks'] || !(await constraints.isReferenced(tableOf(copy)))) return;
-    if (rows !== undefined && (await select(`SELECT 1 ${rows} LIMIT 1`)).length === 0) return;
     throw new CopyError(`the repair must delete rows of ${copy.table_name}, to which a foreign key refers`, [
       { kind: 'setting', text: 'foreign.key.checks=false' },
     ]);

@@ -1,22 +1,28 @@
 import { DataError } from '../../../api/errors.ts';
 import { jsonText } from '../../../data/json.ts';
-import { type Database, parameters, quoteTable } from '../database.ts';
+import { type Database, type Dialect, parameters, quoteTable } from '../database.ts';
 import type { Cell } from './cells.ts';
-import type { Row } from './rows.ts';
+import type { Growth } from './copies.ts';
+import { isChangeEvent, type Row } from './rows.ts';
 import type { Config } from './settings.ts';
 
 /** SQLite has the lowest limits of parameters and of the depth of a condition, and MySQL that of bytes. */
 const limits = { parameters: 32_766, deletes: 500, bytes: 1_000_000 };
 
+/** A record changes a row that does not exist, and lacks the values to insert it. */
+export class MissingRowError extends DataError {}
+
 /**
- * Writes rows in their order. Consecutive rows of the same form share a statement. Returns the rows that are
- * not complete: updates and deletes without a key that have found no row, and new rows that lack an unchanged value.
+ * Writes rows in their order. Consecutive rows of the same form share a statement. Returns by how many rows each
+ * statement has grown its copy.
  */
-export async function writeRows(database: Database, rows: readonly Row[], config: Config): Promise<Row[]> {
+export async function writeRows(database: Database, rows: readonly Row[], config: Config): Promise<Growth[]> {
   const batchSize = config['batch.size'];
-  const incomplete: Row[] = [];
+  const growth: Growth[] = [];
   const write = async (some: Row[]): Promise<void> => {
-    if (!(await writeRun(database, some, config['lossy.conversions'] !== 'allow'))) incomplete.push(...some);
+    const added = await writeRun(database, some, config['lossy.conversions'] !== 'allow');
+    const { copyId } = some[0]!;
+    if (copyId !== undefined && added !== 0) growth.push([copyId, added]);
   };
   const run: Row[] = [];
   const keys = new Set<string>();
@@ -42,7 +48,7 @@ export async function writeRows(database: Database, rows: readonly Row[], config
     if (key !== undefined) keys.add(key);
   }
   if (run.length > 0) await write(run);
-  return incomplete;
+  return growth;
 }
 
 const isIdentity = ({ column }: Cell): boolean => column?.generation === 'identity';
@@ -65,14 +71,11 @@ function canShare(one: Row, other: Row): boolean {
     a.every(({ name, isUnchanged }, i) => name === b[i]?.name && isUnchanged === b[i].isUnchanged);
   const isSameTable = one.table.name === other.table.name && one.table.schema === other.table.schema;
   const isSameForm = one.action === other.action && same(one.keys, other.keys) && same(one.cells, other.cells);
-  return isSameTable && isSameForm && !isAlone(other);
+  return isSameTable && one.copyId === other.copyId && isSameForm && !isAlone(other);
 }
 
-/** Returns whether the rows are complete. */
-async function writeRun({ dialect, run, select }: Database, rows: readonly Row[], isExact: boolean): Promise<boolean> {
-  const first = rows[0] as Row;
-  const { action, keys, cells } = first;
-  const table = quoteTable(dialect, first.table);
+/** Binds the cells of a statement, in the order of its text. */
+function binder(dialect: Dialect, isExact: boolean) {
   const { values, bind } = parameters(dialect);
   const mark = ({ column, value }: Cell): string => (column?.cast ? column.cast(bind(value)) : bind(value));
   const equal = (cell: Cell): string => `${dialect.quote(cell.name)} = ${mark(cell)}`;
@@ -82,6 +85,47 @@ async function writeRun({ dialect, run, select }: Database, rows: readonly Row[]
     const exact = isExact && cell.column?.exact;
     return exact ? `${equal(cell)} AND ${exact(dialect.quote(cell.name))} = ${exact(mark(cell))}` : equal(cell);
   };
+  return { values, mark, equal, same };
+}
+
+/** Counts the rows that an upsert will replace, which no statement of all three products returns. */
+async function countPresent({ dialect, select }: Database, rows: readonly Row[]): Promise<number> {
+  const { table, keys } = rows[0]!;
+  const isList = keys.length === 1 && !keys[0]!.column?.type.isArray && !rows.some((row) => row.keys[0]!.isRounded);
+  const size = isList ? rows.length : limits.deletes;
+  let count = 0;
+  for (let start = 0; start < rows.length; start += size) {
+    const { values, mark, same } = binder(dialect, false);
+    const some = rows.slice(start, start + size);
+    const condition = isList
+      ? `${dialect.quote(keys[0]!.name)} IN (${some.map((row) => mark(row.keys[0]!))})`
+      : some.map((row) => row.keys.map(same).join(' AND ')).join(' OR ');
+    count += Number(await select(`SELECT count(*) FROM ${quoteTable(dialect, table)} WHERE ${condition}`, values));
+  }
+  return count;
+}
+
+function missingRow({ action, cells }: Row, table: string): MissingRowError {
+  const absent = cells.flatMap(({ name, isUnchanged }) => (isUnchanged ? name : []));
+  const [problem, fix] =
+    action === 'update'
+      ? ['insert.mode=update does not add it', 'set insert.mode=upsert']
+      : action === 'delete'
+        ? ['has no key', 'write the table again']
+        : [`the record lacks the unchanged large value of ${absent}`, 'set REPLICA IDENTITY FULL on the source table'];
+  return new MissingRowError(
+    `the table ${table} lacks the row of the record, and ${problem}: ${fix}, or accept the loss with ` +
+      'lossy.conversions=allow',
+  );
+}
+
+/** Returns by how many rows the table has grown. For an upsert, that is right only if the rows belong to a copy. */
+async function writeRun(database: Database, rows: readonly Row[], isExact: boolean): Promise<number> {
+  const { dialect, run, select } = database;
+  const first = rows[0] as Row;
+  const { action, keys, cells, record } = first;
+  const table = quoteTable(dialect, first.table);
+  const { values, mark, equal, same } = binder(dialect, isExact);
   const where = (): string =>
     `WHERE ${rows.map((row) => [...row.keys, ...row.cells.filter(isIdentity)].map(same).join(' AND ')).join(' OR ')}`;
   const change = async (sql: string): Promise<number> => {
@@ -96,28 +140,32 @@ async function writeRun({ dialect, run, select }: Database, rows: readonly Row[]
       if (cell.given === null) return `${dialect.quote(cell.name)} IS NULL`;
       return cell.isRounded ? same(cell) : dialect.identical(cell.column!, mark(cell));
     };
-    return (
-      (await run(`DELETE FROM ${table} ${dialect.whereFirst(table, cells.map(identical).join(' AND '))}`, values)) > 0
-    );
+    const condition = dialect.whereFirst(table, cells.map(identical).join(' AND '));
+    const deleted = await run(`DELETE FROM ${table} ${condition}`, values);
+    if (deleted === 0 && isExact) throw missingRow(first, table);
+    return -deleted;
   }
-  if (action === 'delete' || action === 'truncate') {
-    await (action === 'delete' ? change : run)(`DELETE FROM ${table}`);
-    return true;
-  }
+  if (action === 'delete' || action === 'truncate')
+    return -(await (action === 'delete' ? change : run)(`DELETE FROM ${table}`));
   if (needsUpdate(first)) {
     const changed = cells.filter((cell) => !cell.isUnchanged && !isIdentity(cell));
     const matched =
       changed.length > 0
         ? await change(`UPDATE ${table} SET ${changed.map(equal)}`)
         : (await select(`SELECT 1 FROM ${table} ${where()}`, values.splice(0))).length;
-    if (matched > 0 || action === 'update') return matched > 0;
-    // This is no error, because an update that is repeated after a crash can find its row deleted.
-    if (cells.some(({ isUnchanged, column }) => isUnchanged && column?.isRequired)) return false;
+    if (matched > 0) return 0;
+    const absent = cells.filter(({ isUnchanged }) => isUnchanged);
+    // A running repair has yet to write the row, unless the record has just given it its key.
+    if (absent.length > 0 && first.isInRepair && !(isChangeEvent(record.value) && record.value.op === 'c')) return 0;
+    if (isExact && (action === 'update' || absent.length > 0)) throw missingRow(first, table);
+    if (action === 'update' || absent.some(({ column }) => column?.isRequired)) return 0;
   }
   const tuples = rows.map((row) => `(${[...row.keys, ...row.cells].map(mark)})`);
   const [keyColumns, others] = [keys, cells].map((list) => list.map(({ column }) => column!));
-  const conflict = action === 'upsert' && !needsUpdate(first) ? dialect.onConflict(keyColumns!, others!, isExact) : '';
+  const mayReplace = action === 'upsert' && !needsUpdate(first);
+  const present = mayReplace && first.copyId !== undefined ? await countPresent(database, rows) : 0;
+  const conflict = mayReplace ? dialect.onConflict(keyColumns!, others!, isExact) : '';
   const names = [...keys, ...cells].map(({ name }) => dialect.quote(name));
   await run(`INSERT INTO ${table} (${names}) ${dialect.values} ${tuples} ${conflict}`, values);
-  return !cells.some(({ isUnchanged }) => isUnchanged);
+  return rows.length - present;
 }

@@ -11,6 +11,7 @@ import { fit } from './fit.ts';
 import { finerFraction, Misfit, type Scope } from './misfit.ts';
 import { foldedTable, mismatchOf, type Row } from './rows.ts';
 import type { Config } from './settings.ts';
+import { receivesCount } from './type-changes.ts';
 
 /** What the batches of a task share. */
 export interface SinkScope {
@@ -18,10 +19,6 @@ export interface SinkScope {
   readonly log: ClientLogger;
   readonly zone: TimeZone;
   readonly onLoss: LossHandler;
-  /** Receives the losses that are accepted unless `lossy.conversions` is set. */
-  readonly onRounded: LossHandler;
-  /** Logs a recurring message at each power of ten. */
-  readonly warn: (message: string) => void;
   readonly formats: ColumnFormats;
   /** The optional statements that the database has refused. */
   readonly refusedChanges: Set<string>;
@@ -54,6 +51,13 @@ export class UnfitError extends DataError {
 
 export const evolveStep = { kind: 'setting', text: 'auto.evolve=true' } as const;
 
+/** In JSON without a schema, bytes are base64 text, and so can decimals be. Dates and times can be bare numbers. */
+const lacksSchema = ({ isEvent, record }: Row): boolean => isEvent && record.valueSchema === undefined;
+const noSchema = 'the change event has no schema';
+const addSchemas = 'set value.converter.schemas.enable=true for the source and for this sink';
+
+const utcNames = /^(?:(?:Etc\/)?(?:UTC|UCT|GMT|Zulu|Universal)|\+00:00)$/i;
+
 /** A value that has a single format in this type has one in every type, so its column need not be looked up. */
 const anyText = { kind: 'string' } as const;
 
@@ -65,7 +69,7 @@ export class Tables {
   readonly #scope: SinkScope;
   readonly #guard: TableGuard | undefined;
   readonly #columns = new Map<string, readonly TableColumn[]>();
-  /** The statements without which a time is only rounded, or stored in UTC. */
+  /** The statements without which a time is stored in UTC, or rounded as the settings allow. */
   readonly #optionalChanges = new Set<string>();
 
   constructor(database: Database, scope: SinkScope, guard?: TableGuard) {
@@ -105,14 +109,14 @@ export class Tables {
       const column = findColumn(columns, name);
       const format = column && earlierFormat(encoding, column.type, dialect);
       if (!format || formats.isEarlier(table, column, format) !== undefined) continue;
-      const hasCurrentType = dialect
-        .typeName(encoding.type, false)
-        .toLowerCase()
-        .startsWith(column.declared.toLowerCase());
-      await formats.examine(this.#database, { table, column, columns, format, hasCurrentType, pending });
+      await formats.examine(this.#database, { table, column, columns, format, pending });
     }
     try {
       const sql = this.#place(table, columns, row, all);
+      if (sql !== undefined && lacksSchema(row))
+        this.#scope.onLoss(
+          `${noSchema}, from which ${table} could take its types: ${addSchemas}, or prepare the table`,
+        );
       if (sql !== undefined) columns = await this.#evolve(table, row, sql);
     } catch (error) {
       if (error instanceof UnfitError) await this.#guard?.onUnfit?.(row, error.cell, this.#columns.get(table)!);
@@ -125,9 +129,7 @@ export class Tables {
       if (used.has(column)) throw new DataError(`several fields belong to the column ${column.name} of ${table}`);
       used.add(column);
       cell.name = column.name;
-      if (column.generation !== 'expression' || row.keys.includes(cell)) return true;
-      this.#scope.warn(`the database computes the column ${column.name} of ${table}, so its field is not written`);
-      return false;
+      return column.generation !== 'expression' || row.keys.includes(cell);
     });
     if (present.length === 0 && row.action !== 'truncate') throw new DataError('the record has no field to write');
     row.cells = present.slice(row.keys.length);
@@ -154,7 +156,7 @@ export class Tables {
 
   /** Runs a statement that changes a table, and returns its error. */
   async #change(sql: string): Promise<Error | undefined> {
-    const { log, warn, refusedChanges } = this.#scope;
+    const { log, refusedChanges } = this.#scope;
     try {
       await this.#database.run(sql);
       return void log.info({ sql }, 'changed a table');
@@ -162,7 +164,7 @@ export class Tables {
       const error = Object.assign(cause as Error, { message: `${(cause as Error).message}, in ${sql}` });
       if (this.#optionalChanges.has(sql) && !(error instanceof RetriableError)) {
         refusedChanges.add(sql);
-        warn(`a column keeps its type: ${error.message}`);
+        log.info({ err: error }, 'a column keeps its type');
       }
       return error;
     }
@@ -197,6 +199,9 @@ export class Tables {
       if (cell.encoding === undefined) continue;
       if (cell.column !== undefined) {
         try {
+          const isText = typeof cell.given === 'string' && !cell.isUnchanged;
+          if (isText && lacksSchema(row) && /blob|bytea|binary/i.test(cell.column.declared))
+            this.#scope.onLoss(`${noSchema}, so the column ${cell.name} of ${table} would get base64: ${addSchemas}`);
           const clause = this.#bind(table, cell, cell.column, scope);
           change ??= clause;
         } catch (error) {
@@ -220,11 +225,11 @@ export class Tables {
   }
 
   /**
-   * A column without a zone holds zoned times in UTC without loss, so it keeps its type. It only follows a source whose
-   * own column gains a zone. Returns the clause for that.
+   * A column without a zone holds zoned times in UTC without loss, unless its readers assume another zone. It keeps its
+   * type, and only follows a source whose own column gains a zone. Returns the clause for that.
    */
   #checkZone(table: string, { encoding }: Cell, { name, declared, widen }: TableColumn): string | undefined {
-    const { config, localColumns, warn } = this.#scope;
+    const { config, localColumns } = this.#scope;
     const kind = encoding?.type.items ?? encoding?.type.kind;
     if (kind === 'timestamp' && config['auto.evolve']) localColumns.add(table + name);
     if (kind !== 'instant' || config['db.timezone'] !== undefined) return undefined;
@@ -232,19 +237,22 @@ export class Tables {
     if (typeName({ kind }, false) === typeName({ kind: 'timestamp' }, false)) return undefined;
     const follows = config['auto.evolve'] && (config['auto.evolve.time.zone'] || localColumns.has(table + name));
     const clause = follows ? this.#optional(table, widen?.({ kind })) : undefined;
-    const fix = 'set db.timezone, or give the column a zone';
-    if (!clause) warn(`the column ${name} (${declared}) of ${table} has no zone, and receives UTC: ${fix}`);
-    return clause;
+    const { timeZone = 'UTC' } = this.#database;
+    if (clause || utcNames.test(timeZone)) return clause;
+    throw new CopyError(
+      `the column ${name} (${declared}) of ${table} has no zone, and would receive UTC in a database with the zone ` +
+        `${timeZone}: set db.timezone, or give the column a zone`,
+      [],
+    );
   }
 
   /** Sets the parameter of a cell, or returns the clause that widens its column. */
   #bind(table: string, cell: Cell, column: TableColumn, scope: Scope): string | undefined {
     if (cell.given === null || cell.isUnchanged) return undefined;
-    const { config, onLoss, onRounded, warn, formats } = this.#scope;
+    const { config, onLoss, formats } = this.#scope;
     const place = (): string => `the column ${column.name} (${column.declared}) of ${table}`;
-    // The two zeros are equal in SQL, so this is not a reason to stop.
-    if (Object.is(cell.given, -0) && !this.#database.dialect.hasNegativeZero)
-      warn(`${place()} has no negative zero, and receives 0`);
+    if (receivesCount(column, cell.encoding!.type, config, this.#database.dialect))
+      onLoss(`${place()} would receive a date or a time as a number without its unit: change the column`);
     const zoning = scope.isEvent && column.type.kind === 'timestamp' && this.#checkZone(table, cell, column);
     if (zoning) return zoning;
     const format = earlierFormat(cell.encoding!, column.type, this.#database.dialect);
@@ -258,15 +266,11 @@ export class Tables {
       return column.unpad && config['auto.evolve'] && String(cell.value).endsWith(' ') ? column.unpad : undefined;
     const { problem, value, wider } = cell.value;
     const clause = wider && column.widen?.(wider);
-    const mode = config['lossy.conversions'];
-    const mayRound = problem === finerFraction && mode !== 'fail';
+    const mayRound = problem === finerFraction && config['lossy.conversions'] === 'allow';
     if (clause && config['auto.evolve'] && (!mayRound || this.#optional(table, clause))) return clause;
     const fix = clause && !config['auto.evolve'] ? 'set auto.evolve=true' : 'change the column or the value';
-    const roundsByDefault = mayRound && mode === undefined;
-    if (roundsByDefault)
-      onRounded(`the value for ${place()} ${problem}, and is rounded: ${fix}, or set lossy.conversions`);
-    else onLoss(`the value for ${place()} ${problem}: ${fix}`);
-    cell.value = roundsByDefault ? inMicroseconds(value, cell.encoding!) : value;
+    onLoss(`the value for ${place()} ${problem}: ${fix}`);
+    cell.value = mayRound ? inMicroseconds(value, cell.encoding!) : value;
     cell.isRounded = mayRound;
     return undefined;
   }

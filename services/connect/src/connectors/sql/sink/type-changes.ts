@@ -28,15 +28,18 @@ const families = [/^(?:int\d+|float|double|decimal)$/, /^(?:date|timestamp|insta
 export function areRelated(old: ValueType, next: ValueType): boolean {
   const [from, to] = [old.items ?? old.kind, next.items ?? next.kind];
   if ((old.items === undefined) !== (next.items === undefined)) return false;
-  return (
-    (to === 'string' && from !== 'bytes' && from !== 'array') || families.some((one) => one.test(from) && one.test(to))
-  );
+  // The text of these types is not the text of the values that their columns hold.
+  if (to === 'string') return !['bytes', 'array', 'bits', 'duration'].includes(from);
+  return families.some((one) => one.test(from) && one.test(to));
 }
 
+const numeric = new Set(['integer', 'decimal', 'float', 'double', 'money', 'year']);
+const temporal = new Set(['date', 'time', 'timestamp', 'instant', 'duration']);
+
 /** Whether a numeric column receives the number that represents a time, although no setting has asked for that. */
-export function receivesCount({ type }: TableColumn, { kind, items }: ValueType, config: Config): boolean {
+export function receivesCount(column: TableColumn, type: ValueType, config: Config, dialect: Dialect): boolean {
+  if (!numeric.has(column.type.kind) || !temporal.has(type.items ?? type.kind)) return false;
   if (config['lossy.conversions'] === 'allow' || config['column.format'] === '0.3.0') return false;
-  return (
-    /^(?:integer|decimal|float|double)$/.test(type.kind) && /^(?:date|time|timestamp|duration)$/.test(items ?? kind)
-  );
+  // A database without intervals has no other type for a duration.
+  return !hasType(column, type, dialect);
 }

@@ -30,7 +30,7 @@ export class UnnotedCopies {
   async store(topic: string, copies: Copies): Promise<void> {
     for (const { table, key, types } of this.#topics.get(topic) ?? []) {
       const copy = await copies.load(topic, table);
-      if (copy.shape === '{}') await copies.update(copy, { shape: JSON.stringify({ key, types: [...types] }) });
+      if (copy.shape === '{}') await copies.change(copy, () => ({ key, types: [...types] }));
     }
     this.#topics.delete(topic);
     await copies.of(topic);

@@ -27,6 +27,8 @@ export interface TopicState {
   readonly id: string;
   readonly topicId: string;
   readonly repairId: number;
+  /** Whether no operator is known to have asked for that repair. */
+  readonly isAutomatic: boolean;
   isRepairing: boolean;
 }
 
@@ -69,7 +71,8 @@ export class Writers {
         isRepairing: entry!.finished_repair < entry!.begun_repair,
       };
     });
-    this.topics.set(topic, { id, topicId, repairId: grant.repairId, isRepairing: grant.isRepairing });
+    const isAutomatic = repair?.id !== grant.repairId || repair.isAutomatic === true;
+    this.topics.set(topic, { id, topicId, repairId: grant.repairId, isAutomatic, isRepairing: grant.isRepairing });
     this.#expected.set(this.#idOf(claim), grant.offset);
     return grant;
   }
