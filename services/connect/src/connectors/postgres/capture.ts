@@ -3,12 +3,13 @@ import type { SourceContext } from '../../api/connector.ts';
 import { ConnectError } from '../../api/errors.ts';
 import type { SourceRepairs } from '../../api/repairs.ts';
 import type { Warnings } from '../../api/warnings.ts';
-import { isTableOfSink } from '../sql/own-tables.ts';
-import { type Definition, fullName, type Named, readDefinitions } from './catalog.ts';
+import { type Definition, readDefinitions } from './catalog.ts';
 import { connect } from './client.ts';
 import { readDefaults } from './defaults.ts';
+import { Names } from './names.ts';
 import { checkPooler } from './pooler.ts';
-import { type Config, loginOf, nameFilter, settings } from './settings.ts';
+import { checkServer, type History, readHistory } from './server.ts';
+import { type Config, loginOf, settings } from './settings.ts';
 
 /** What the snapshot and the stream of one task share. */
 export interface Capture extends SourceContext<Config> {
@@ -16,6 +17,8 @@ export interface Capture extends SourceContext<Config> {
   readonly version: number;
   /** Whether a session that reads the slot can overlook a table that is added to the publication. */
   readonly overlooksNewTables: boolean;
+  readonly history: History;
+  readonly names: Names;
   readonly repairs: SourceRepairs;
   readonly warnings: Warnings;
   /** Set when a change shows that the catalog should be read before the next heartbeat. */
@@ -32,8 +35,7 @@ export interface Capture extends SourceContext<Config> {
   withCatalog<T>(work: (client: pg.Client) => Promise<T>): Promise<T>;
   /** Opens a session without time limits, which ends with the task at the latest. */
   connect(options?: { readonly replication: 'database' }): Promise<pg.Client>;
-  isSelected(table: Named): boolean;
-  isIncluded(table: Named, column: string): boolean;
+  isSelected: Names['isSelected'];
   /** Returns the current definition of a table, unless it has been dropped. */
   definitionOf(id: number): Promise<Definition | undefined>;
   /** A commit is in the log before other sessions see it. Returns false if that takes too long. */
@@ -56,10 +58,6 @@ const sessionSettings = 'SET row_security = off; SET jit = off; SET client_min_m
 const noTimeouts = `SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN
   ('statement_timeout', 'lock_timeout', 'transaction_timeout', 'idle_in_transaction_session_timeout')`;
 
-/** Whether the server has refused a statement, after which the session is still usable. */
-export const isRefusal = (error: unknown): error is pg.DatabaseError =>
-  (error as pg.DatabaseError).severity !== undefined && !/^(?:08|57P)/.test((error as pg.DatabaseError).code ?? '');
-
 export async function openCapture(context: SourceContext<Config>): Promise<Capture> {
   const { config, signal, log, clock } = context;
   const pooled = await checkPooler(loginOf(config), signal);
@@ -69,9 +67,17 @@ export async function openCapture(context: SourceContext<Config>): Promise<Captu
   const version = Math.floor(release / 10_000);
   if (version < 13) throw new ConnectError('change capture needs PostgreSQL 13 or later');
   await catalog.query(sessionSettings);
-  const hasSchema = nameFilter(config['schema.include.list'], config['schema.exclude.list']);
-  const hasTable = nameFilter(config['table.include.list'], config['table.exclude.list']);
-  const hasColumn = nameFilter(config['column.include.list'], config['column.exclude.list']);
+  const open: Capture['connect'] = async (options) => {
+    const client = await connect(loginOf(config), signal, options);
+    await client.query(`${sessionSettings}; ${noTimeouts}`);
+    return client;
+  };
+  await checkServer(catalog, log);
+  const history = await readHistory(await open({ replication: 'database' }));
+  const names = new Names(context, history.system);
+  const overlooksNewTables = release % 10_000 < (fixedMinors[version] ?? 0);
+  if (overlooksNewTables)
+    log.warn({}, 'this minor release of PostgreSQL can omit the changes of a newly published table until its snapshot');
   const warnings = new Set<string>();
   let last = { xid: null as number | null, isVisible: true };
   let turn: Promise<unknown> = Promise.resolve();
@@ -85,7 +91,9 @@ export async function openCapture(context: SourceContext<Config>): Promise<Captu
     repairs: context.repairs as SourceRepairs,
     warnings: context.warnings as Warnings,
     version,
-    overlooksNewTables: release % 10_000 < (fixedMinors[version] ?? 0),
+    overlooksNewTables,
+    history,
+    names,
     isSurveyDue: false,
     hasInvalidNames: false,
     requestedTables: undefined,
@@ -93,13 +101,8 @@ export async function openCapture(context: SourceContext<Config>): Promise<Captu
     moneyScale: (await readDefaults(catalog)).moneyScale,
     heartbeatMs: config['heartbeat.interval.ms'] || settings['heartbeat.interval.ms'].default,
     withCatalog,
-    async connect(options) {
-      const client = await connect(loginOf(config), signal, options);
-      await client.query(`${sessionSettings}; ${noTimeouts}`);
-      return client;
-    },
-    isSelected: (table) => hasSchema(table.schema) && hasTable(fullName(table)) && !isTableOfSink(table.name),
-    isIncluded: (table, column) => hasColumn(`${fullName(table)}.${column}`),
+    connect: open,
+    isSelected: (table) => names.isSelected(table),
     definitionOf: async (id) =>
       (await withCatalog((client) => readDefinitions(client, [id], config['publication.name'])))[0],
     async untilVisible(xid) {

@@ -152,6 +152,47 @@ export async function readTables(client: pg.Client, publication: string): Promis
   return (await client.query<CatalogTable>(sql, [publication, insertsOf(publication)])).rows;
 }
 
+/** A table with the others that share its rows or its columns. */
+export interface Kin {
+  readonly id: number;
+  readonly schemaId: number;
+  readonly name: string;
+  readonly isPartition: boolean;
+  readonly isPartitioned: boolean;
+  /** All tables from which it inherits, as a partition also does. */
+  readonly parents: readonly number[];
+  readonly partitions: readonly number[];
+  /** The names by their numbers. */
+  readonly columns: Readonly<Record<number, string>>;
+}
+
+/** Returns all tables, or one with its relatives. Only partitioned ones have `columns` unless `hasColumns` is set. */
+export async function readKin(client: pg.Client, id: number | undefined, hasColumns: boolean): Promise<Kin[]> {
+  const sql = `
+    WITH RECURSIVE line(child, parent) AS (
+      SELECT inhrelid, inhparent FROM pg_inherits
+      UNION SELECT child, inhparent FROM line JOIN pg_inherits ON inhrelid = parent),
+    up AS (SELECT child AS id, array_agg(parent ORDER BY parent) AS ids FROM line GROUP BY child),
+    down AS (SELECT parent AS id, array_agg(child ORDER BY child) AS ids FROM line GROUP BY parent)
+    SELECT c.oid AS id, relnamespace AS "schemaId", ${validName('relname')} AS name, relispartition AS "isPartition",
+      relkind = 'p' AS "isPartitioned", coalesce(up.ids, '{}') AS parents,
+      coalesce(CASE relkind WHEN 'p' THEN down.ids END, '{}') AS partitions,
+      (SELECT coalesce(json_object_agg(attnum, ${validName('attname')}), '{}') FROM pg_attribute
+        WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND ($2 OR relkind = 'p')) AS columns
+    FROM pg_class c LEFT JOIN up ON up.id = c.oid LEFT JOIN down ON down.id = c.oid
+    WHERE relkind IN ('r', 'p') AND relpersistence <> 't'
+      AND relnamespace NOT IN (SELECT oid FROM pg_namespace WHERE nspname IN ('pg_catalog', 'information_schema'))
+      AND ($1::oid IS NULL OR $1 = ANY (c.oid || up.ids || down.ids))`;
+  return (await client.query<Kin>(sql, [id, hasColumns])).rows;
+}
+
+/** Returns the given schemas, or all. */
+export async function readSchemas(client: pg.Client, ids?: readonly number[]): Promise<{ id: number; name: string }[]> {
+  const sql = `SELECT oid AS id, ${validName('nspname')} AS name FROM pg_namespace
+    WHERE nspname !~ '^pg_(toast_)?temp_' AND ($1::oid[] IS NULL OR oid = ANY ($1))`;
+  return (await client.query(sql, [ids])).rows;
+}
+
 const isTraced = `NOT EXISTS (
   SELECT FROM (SELECT a.attname AS name) own JOIN pg_class c ON c.oid = ANY (parts.ids) AND c.relkind = 'r'
     JOIN pg_attribute a ON (a.attrelid, a.attname) = (c.oid, own.name) LEFT JOIN pg_index i ON ${identityIndex}

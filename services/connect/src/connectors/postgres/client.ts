@@ -93,3 +93,7 @@ export function isTransient(error: unknown): boolean {
   const { severity, code = '' } = error as pg.DatabaseError;
   return severity === undefined || /^(?:08|40|53|57|55P03|25006)/.test(code);
 }
+
+/** Whether the server has refused a statement, after which the session is still usable. */
+export const isRefusal = (error: unknown): error is pg.DatabaseError =>
+  (error as pg.DatabaseError).severity !== undefined && !/^(?:08|57P)/.test((error as pg.DatabaseError).code ?? '');

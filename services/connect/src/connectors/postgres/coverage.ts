@@ -1,10 +1,10 @@
 // Finds what the settings select but the events lack.
+import { ConnectError } from '../../api/errors.ts';
 import type { RepairStep, Warning } from '../../api/warnings.ts';
 import type { Capture } from './capture.ts';
 import { type CatalogTable, fullName, type Named } from './catalog.ts';
 import { quoteName } from './client.ts';
 import { harmedTables, harmOf } from './publication.ts';
-import { nameFilter } from './settings.ts';
 import type { Survey, SurveyedTable } from './survey.ts';
 
 export const sql = (text: string): RepairStep => ({ kind: 'sql', text });
@@ -20,23 +20,25 @@ export function coverageWarnings(capture: Capture, survey: Survey): Warning[] {
   ];
 }
 
-function* missingTables({ config, isSelected }: Capture, { all, unlogged, captured }: Survey): Generator<Warning> {
-  const names = [...all, ...unlogged].map(fullName);
-  const columns = captured.flatMap(({ definition }) =>
-    definition.columns.map(({ name }) => `${fullName(definition)}.${name}`),
+/** Changes do not name their partition if the publication reports them under the name of its root. */
+export function refuseExcludedPartitions({ names, config }: Capture, { all, captured }: Survey): void {
+  const ids = new Set(captured.map(({ definition }) => definition.id));
+  const partition = all.find((one) => one.ancestors.some((id) => ids.has(id)) && names.excludedAs(one));
+  if (partition === undefined) return;
+  const fix = `ALTER PUBLICATION ${quoteName(config['publication.name'])} SET (publish_via_partition_root = false)`;
+  throw new ConnectError(
+    `${fullName(partition)} is excluded, but its rows are captured under the name of its partitioned table: ` +
+      `remove the entry, or select the other partitions by their names and run ${fix}`,
   );
-  const lists = [
-    ['schema.include.list', all.map(({ schema }) => schema), 'schema with tables'],
-    ['table.include.list', names, 'table such as public.orders; views and foreign tables have no changes'],
-    ['column.include.list', columns, 'column of a captured table'],
-  ] as const;
-  for (const [setting, candidates, what] of lists)
-    for (const pattern of config[setting].filter((one) => !candidates.some(nameFilter([one], []))))
-      yield {
-        id: `unmatched:${pattern}`,
-        message: `${pattern} in ${setting} matches no ${what}`,
-        steps: [manual(`Correct ${setting}, unless the table is created later.`)],
-      };
+}
+
+function* missingTables({ names, isSelected }: Capture, { unlogged, captured }: Survey): Generator<Warning> {
+  for (const { pattern, setting } of names.unmatched)
+    yield {
+      id: `unmatched:${pattern}`,
+      message: `${pattern} in ${setting} matches no table yet; views and foreign tables have no changes`,
+      steps: [manual(`Correct ${setting}, unless the table is created later.`)],
+    };
   const ids = new Set(captured.map(({ definition }) => definition.id));
   for (const table of unlogged.filter((one) => isSelected(one) || one.ancestors.some((id) => ids.has(id))))
     yield {
@@ -68,8 +70,8 @@ function identityWarning(table: CatalogTable, message: string): Warning {
   return { id: `identity:${fullName(table)}`, message, steps: [step] };
 }
 
-function missingColumns({ isIncluded }: Capture, { definition, columns }: SurveyedTable): Warning[] {
-  const missing = definition.columns.filter((one) => !columns.includes(one) && isIncluded(definition, one.name));
+function missingColumns({ names }: Capture, { definition, columns }: SurveyedTable): Warning[] {
+  const missing = definition.columns.filter((one) => !columns.includes(one) && names.isIncluded(definition, one.name));
   return missing.map(({ name, isGenerated }) => {
     const column = `${fullName(definition)}.${name}`;
     const [cause, fix] = isGenerated

@@ -1,9 +1,8 @@
 // Compares a table in its first snapshot with the rows that copies have received through the catch-all publication.
 import type pg from 'pg';
 import type { SourceItem } from '../../api/connector.ts';
-import { isRefusal } from './capture.ts';
 import { type CatalogColumn, sqlName } from './catalog.ts';
-import { quoteName, quoteText } from './client.ts';
+import { isRefusal, quoteName, quoteText } from './client.ts';
 import { copyOut } from './copy.ts';
 import { RowSums } from './early-rows.ts';
 import type { Origin } from './envelope.ts';

@@ -2,19 +2,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ConnectError } from '../../api/errors.ts';
 import type { SourceFields } from '../../api/record.ts';
-import { type Capture, isRefusal } from './capture.ts';
-import { epochUs, formatLsn, parseLsn } from './pgoutput.ts';
+import type { Capture } from './capture.ts';
+import { isRefusal } from './client.ts';
+import { epochUs, formatLsn } from './pgoutput.ts';
 import { publicationNames, readPublication } from './publication.ts';
+import type { History } from './server.ts';
 import type { Slot } from './slot.ts';
-
-export interface History {
-  /** The system identifier, which standby servers and physical backups share with their primary. */
-  readonly system: string;
-  /** The timelines from the first to the current one, with the positions at which they began. */
-  readonly timelines: readonly { readonly id: number; readonly startLsn: number }[];
-  /** The time at which the server was started. */
-  readonly started: string;
-}
 
 /** The last transaction that was read. Without a time, no transaction was read from that position on. */
 export interface LastCommit {
@@ -22,26 +15,6 @@ export interface LastCommit {
   readonly timeUs: number | null;
   /** Whether it was read with the catch-all publication, without which the server may leave it out. */
   readonly hasCatchAll?: boolean;
-}
-
-export async function readHistory(capture: Capture): Promise<History> {
-  const client = await capture.connect({ replication: 'database' });
-  try {
-    const [{ systemid: system, timeline }] = (await client.query('IDENTIFY_SYSTEM')).rows;
-    const [{ started }] = (await client.query('SELECT pg_postmaster_start_time()::text AS started')).rows;
-    // The first timeline has no history file, and an administrator may have removed that of a later one.
-    const file =
-      Number(timeline) > 1 &&
-      (await client.query(`TIMELINE_HISTORY ${Number(timeline)}`).catch((error) => {
-        if (!isRefusal(error)) throw error;
-      }));
-    // Each line has a timeline and the position at which the next one has left it.
-    const lines = [...String(file ? file.rows[0].content : '').matchAll(/^\s*(\d+)\s+([\dA-F]+\/[\dA-F]+)/gm)];
-    const ids = [...lines.map(([, id]) => Number(id)), Number(timeline)];
-    return { system, started, timelines: ids.map((id, i) => ({ id, startLsn: parseLsn(lines[i - 1]?.[2] ?? '0/0') })) };
-  } finally {
-    await client.end();
-  }
 }
 
 /** Returns the field `__history` of an offset. Two restores can give the same number to different timelines. */

@@ -24,8 +24,8 @@ export interface Layout extends Pick<Definition, 'lastNumber' | 'files' | 'membe
 const stored = (columns: readonly CatalogColumn[]): StoredColumn[] =>
   columns.map(({ name, number, type, xid, labels, collation }) => ({ name, number, type, xid, labels, collation }));
 
-export function layoutOf({ isIncluded }: Capture, { definition, columns }: SurveyedTable, old?: Layout): Layout {
-  const included = columns.filter(({ name }) => isIncluded(definition, name));
+export function layoutOf(capture: Capture, { definition, columns, order }: SurveyedTable, old?: Layout): Layout {
+  const included = columns.filter(({ name, number }) => capture.names.isIncluded(definition, name, number));
   const names = new Set(old && [...old.retired, ...old.disturbed, ...old.columns.map(({ name }) => name)]);
   return {
     lastNumber: definition.lastNumber,
@@ -34,18 +34,18 @@ export function layoutOf({ isIncluded }: Capture, { definition, columns }: Surve
     links: definition.links,
     columns: stored(included),
     key: stored(indexed(definition, 'keyIndex', columns)),
-    order: stored(indexed(definition, 'orderIndex', columns)),
+    order: stored(order),
     retired: [...names].filter((name) => !included.some((column) => column.name === name)),
     disturbed: [],
   };
 }
 
 /** Notes the columns that a change lacks, has in addition, or has with another type. */
-export function disturbedBy({ isIncluded }: Capture, relation: Relation, layout: Layout): Layout {
+export function disturbedBy(capture: Capture, relation: Relation, layout: Layout): Layout {
   type Typed = readonly Pick<StoredColumn, 'name' | 'type'>[];
   const without = (some: Typed, others: Typed): string[] =>
     some.filter((a) => !others.some((b) => a.name === b.name && a.type === b.type)).map(({ name }) => name);
-  const sent = relation.columns.filter(({ name }) => isIncluded(relation, name));
+  const sent = relation.columns.filter(({ name }) => capture.names.isIncluded(relation, name));
   const names = [...layout.disturbed, ...without(sent, layout.columns), ...without(layout.columns, sent)];
   return { ...layout, disturbed: [...new Set(names)] };
 }

@@ -21,6 +21,8 @@ export interface Relation {
   /** The replica identity: `d` for the primary key, `i` for an index, `f` for the full row, or `n` for nothing. */
   readonly identity: string;
   readonly columns: readonly RelationColumn[];
+  /** Whether its changes are decoded without their values. */
+  readonly isDiscarded?: boolean;
 }
 
 export interface Change {

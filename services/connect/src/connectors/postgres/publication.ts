@@ -1,9 +1,9 @@
 import type pg from 'pg';
 import { ConnectError } from '../../api/errors.ts';
 import type { Warning } from '../../api/warnings.ts';
-import { type Capture, isRefusal } from './capture.ts';
+import type { Capture } from './capture.ts';
 import { type CatalogTable, catchAllOf, fullName, insertsOf, sqlName } from './catalog.ts';
-import { quoteName, quoteText } from './client.ts';
+import { isRefusal, quoteName, quoteText } from './client.ts';
 import { GapError } from './gap.ts';
 import { type Config, hasTableFilter } from './settings.ts';
 import { requestTables } from './table-requests.ts';

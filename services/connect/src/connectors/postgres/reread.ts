@@ -1,6 +1,6 @@
-import { type Capture, isRefusal } from './capture.ts';
+import type { Capture } from './capture.ts';
 import { sqlName } from './catalog.ts';
-import { quoteName, quoteText } from './client.ts';
+import { isRefusal, quoteName, quoteText } from './client.ts';
 import { positionOf, type Versions } from './keys.ts';
 import type { Tuple } from './pgoutput.ts';
 import type { TableState } from './table-state.ts';

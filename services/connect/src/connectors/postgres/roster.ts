@@ -92,6 +92,7 @@ export class Roster {
 
   /** Appends the offsets of the tables whose state has changed. */
   drain(items: SourceItem[]): SourceItem[] {
+    this.#capture.names.drain(items);
     if (this.#changed.size === 0) return items;
     for (const state of this.#changed)
       items.push(this.#states.get(state.name) === state ? state.position : state.lastPosition);
@@ -101,7 +102,7 @@ export class Roster {
 
   /** Notes the form in which a table appears in the log. Returns its state if it is selected. */
   observe(relation: Relation, lsn: number): TableState | undefined {
-    const name = this.#capture.isSelected(relation) ? fullName(relation) : undefined;
+    const name = !relation.isDiscarded && this.#capture.isSelected(relation) ? fullName(relation) : undefined;
     // This change misses the topic, and the table may be selected under its old name again before the next survey.
     for (const state of this.#states.values()) {
       const { id, layout, lsn: since } = state.memory;
@@ -123,7 +124,9 @@ export class Roster {
     const missing = new Set(this.#states.values());
     const attached = survey.all.filter(({ isAttached }) => isAttached).map(({ id }) => id);
     this.#claimAll(survey);
-    for (const table of survey.captured) {
+    this.#refuseHiddenSuccessors(survey);
+    // The log may have shown an excluded name since the survey.
+    for (const table of survey.captured.filter(({ definition }) => this.#capture.isSelected(definition))) {
       const state = this.#stateOf(table.definition);
       missing.delete(state);
       if (state.memory.layout === undefined) this.#admit(state, table, survey);
@@ -150,6 +153,28 @@ export class Roster {
       state.remember({ publishedLsn: survey.lsn });
       this.#admit(state, state.surveyed, survey);
     }
+  }
+
+  /** A migration can build a table or a column under an excluded name, and then replace a captured one with it. */
+  #refuseHiddenSuccessors({ all, captured }: Survey): void {
+    const { names, config } = this.#capture;
+    const refuse = (kind: 'table' | 'column', name: string): never => {
+      const list = config[`${kind}.include.list`];
+      const include = `${kind}.include.list=${[...(list.length > 0 ? list : ['.*']), name]}`;
+      throw new ConnectError(
+        `an excluded ${kind} has taken the name of the captured ${kind} ${name}: ` +
+          `add that name to ${kind}.exclude.list, or capture it with \`${include}\``,
+      );
+    };
+    for (const table of all.filter((one) => names.excludedAs(one) && this.topicOf(fullName(one))))
+      if (names.isSelected({ ...table, id: 0 }) && table.ancestors.length === 0) refuse('table', fullName(table));
+    for (const { definition, columns } of captured)
+      for (const old of this.#find(fullName(definition))?.memory.layout?.columns ?? []) {
+        const { name, number } = columns.find((one) => one.name === old.name) ?? old;
+        const isHidden = number !== old.number && !names.isIncluded(definition, name, number);
+        if (isHidden && names.isIncluded({ ...definition, id: 0 }, name))
+          refuse('column', `${fullName(definition)}.${name}`);
+      }
   }
 
   #admit(state: TableState, { isListedLate }: SurveyedTable, survey: Survey): void {

@@ -1,6 +1,8 @@
 import type { SourceItem } from '../../api/connector.ts';
 import type { Warning } from '../../api/warnings.ts';
-import { type Capture, isRefusal } from './capture.ts';
+import type { Capture } from './capture.ts';
+import { isRefusal } from './client.ts';
+import { refuseExcludedPartitions } from './coverage.ts';
 import { extendPublication, yieldToTimescale } from './publication.ts';
 import { endRepairs } from './repair.ts';
 import type { Roster } from './roster.ts';
@@ -66,6 +68,10 @@ export class Rounds {
 
   /** Returns whether a snapshot has made progress. */
   async *#apply(survey: Survey): AsyncGenerator<SourceItem[], boolean> {
+    const { names } = this.#capture;
+    refuseExcludedPartitions(this.#capture, survey);
+    if (names.hasRenamedSchema) await this.#stream.disconnect();
+    names.hasRenamedSchema = false;
     if (this.#hasSlot) yield* this.#stream.read(survey.lsn);
     if (survey.publication?.catchAll === 'used') await this.#stream.useCatchAll();
     // The backlog comes first, because it can have the first inserts of a table.

@@ -32,7 +32,7 @@ export async function selectiveDecoder(capture: Capture, client: pg.Client): Pro
     const name = fullName(message);
     const isNeeded = capture.isSelected(message) || name === capture.config['signal.data.collection'];
     names.set(message.id, isNeeded ? name : null);
-    if (!isNeeded) return { ...message, columns: [] };
+    if (!isNeeded) return { ...message, columns: [], isDiscarded: true };
     return mustValidate ? decodeMessage(bytes, name) : message;
   };
 }

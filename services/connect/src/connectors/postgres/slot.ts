@@ -26,24 +26,6 @@ async function readSlot({ withCatalog, config }: Capture): Promise<Slot | undefi
   return (await withCatalog((client) => client.query<Slot>(sql, [config['slot.name']]))).rows[0];
 }
 
-export async function checkServer({ withCatalog, log, overlooksNewTables }: Capture): Promise<void> {
-  const sql = `
-    SELECT current_setting('wal_level') AS level, current_setting('max_slot_wal_keep_size') AS size,
-      current_setting('rds.logical_replication', true) IS NOT NULL AS "isRds",
-      current_setting('synchronous_standby_names') AS standbys`;
-  const [{ level, size, isRds, standbys }] = (await withCatalog((client) => client.query(sql))).rows;
-  const fix = isRds
-    ? 'set rds.logical_replication to 1 in the parameter group'
-    : 'run ALTER SYSTEM SET wal_level = logical';
-  if (level !== 'logical') throw new ConnectError(`wal_level is ${level}: ${fix}, and restart PostgreSQL`);
-  if (overlooksNewTables)
-    log.warn({}, 'this minor release of PostgreSQL can omit the changes of a newly published table until its snapshot');
-  if (standbys.includes('*'))
-    log.warn({}, 'commits can wait for this connector, because synchronous_standby_names has *: name the standbys');
-  if (size === '-1')
-    log.warn({}, "set PostgreSQL's max_slot_wal_keep_size, or the slot can fill its disk while the connector is down");
-}
-
 /** Returns the slot if it exists. The server releases a slot shortly after its previous reader has disconnected. */
 export async function idleSlot(capture: Capture): Promise<Slot | undefined> {
   const { clock } = capture;

@@ -1,7 +1,7 @@
 // A session that waits for a lock blocks all that come after it, so a snapshot must not keep a migration waiting.
 import type pg from 'pg';
-import { type Capture, isRefusal } from './capture.ts';
-import { quoteText } from './client.ts';
+import type { Capture } from './capture.ts';
+import { isRefusal, quoteText } from './client.ts';
 import { parseLsn } from './pgoutput.ts';
 
 interface Reader {

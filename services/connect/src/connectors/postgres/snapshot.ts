@@ -1,7 +1,8 @@
 import type pg from 'pg';
 import type { SourceItem } from '../../api/connector.ts';
-import { type Capture, isRefusal } from './capture.ts';
+import type { Capture } from './capture.ts';
 import { readDefinitions, sqlName } from './catalog.ts';
+import { isRefusal } from './client.ts';
 import { checkEarlyRows } from './early-check.ts';
 import type { Origin } from './envelope.ts';
 import type { Tuple } from './pgoutput.ts';

@@ -4,7 +4,7 @@ import type { SourceFields } from '../../api/record.ts';
 import type { Warning } from '../../api/warnings.ts';
 import { type Capture, openCapture } from './capture.ts';
 import { GapError } from './gap.ts';
-import { historyText, lastCommitOf, readHistory, whyDiverged } from './history.ts';
+import { historyText, lastCommitOf, whyDiverged } from './history.ts';
 import { formatLsn } from './pgoutput.ts';
 import { createPublication, ensureCatchAll, extendPublication } from './publication.ts';
 import { obeyRequests } from './repair.ts';
@@ -12,7 +12,7 @@ import { Roster } from './roster.ts';
 import { Rounds } from './rounds.ts';
 import { isOffsetOfEarlierRelease, type Predecessor } from './schema-format.ts';
 import { settings, unsupported } from './settings.ts';
-import { checkServer, ensureSlot, gapAfter, idleSlot, watchSlot } from './slot.ts';
+import { ensureSlot, gapAfter, idleSlot, watchSlot } from './slot.ts';
 import { ChangeStream, type Position, partitionOf } from './stream.ts';
 import { type Survey, takeSurvey } from './survey.ts';
 import { requestWaitMs, watchRequests } from './table-requests.ts';
@@ -32,7 +32,6 @@ export const PostgresSource: SourceConnector<typeof settings> = source({
     const signal = AbortSignal.any([context.signal, end.signal]);
     try {
       const capture = await openCapture({ ...context, signal });
-      await checkServer(capture);
       Promise.all([watchSlot(capture), watchRequests(capture)]).catch((cause: Error) =>
         end.abort(new RetriableError(`PostgreSQL does not answer: ${cause.message}`, { cause })),
       );
@@ -128,7 +127,7 @@ interface Prepared {
 async function prepare(capture: Capture, stored: Position | undefined, found: Survey): Promise<Prepared> {
   const { 'slot.name': name, 'snapshot.mode': mode } = capture.config;
   const slot = await idleSlot(capture);
-  const history = await readHistory(capture);
+  const { history } = capture;
   const offset = capture.offsets.get(partitionOf(capture)) ?? {};
   const gap =
     stored &&

@@ -1,7 +1,7 @@
 import { repairCommand } from '../../api/repairs.ts';
 import type { Warning } from '../../api/warnings.ts';
-import { type Capture, isRefusal } from './capture.ts';
-import { quoteName } from './client.ts';
+import type { Capture } from './capture.ts';
+import { isRefusal, quoteName } from './client.ts';
 import { coverageWarnings, fullIdentity, manual, quotedName, sql } from './coverage.ts';
 import type { Roster } from './roster.ts';
 import type { Survey } from './survey.ts';

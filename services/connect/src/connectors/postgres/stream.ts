@@ -3,9 +3,9 @@ import type { SourceItem } from '../../api/connector.ts';
 import { ConnectError, RetriableError } from '../../api/errors.ts';
 import type { SourceFields, SourcePosition } from '../../api/record.ts';
 import { Bypass, isUnprintable, unreadableTransaction } from './bypass.ts';
-import { type Capture, isRefusal } from './capture.ts';
+import type { Capture } from './capture.ts';
 import { fullName } from './catalog.ts';
-import { quoteName, quoteText } from './client.ts';
+import { isRefusal, quoteName, quoteText } from './client.ts';
 import { copyOut } from './copy.ts';
 import type { Origin } from './envelope.ts';
 import { GapError } from './gap.ts';
@@ -264,9 +264,12 @@ export class ChangeStream {
     const capture = this.#capture;
     const relation = this.#relations.get(id);
     if (relation === undefined) throw new ConnectError('the server sent a change without its table');
-    const state = this.#roster.observe(relation, this.#position.lsn);
     const xid = this.#transaction?.xid ?? null;
-    if (state) await capture.untilVisible(xid);
+    if (!relation.isDiscarded) {
+      await capture.untilVisible(xid);
+      await capture.withCatalog((client) => capture.names.readOne(client, relation));
+    }
+    const state = this.#roster.observe(relation, this.#position.lsn);
     const current = state && (await capture.definitionOf(id));
     const table = state ? await describeTable(capture, state, { relation, xid, current }) : null;
     this.#tables.set(id, table);

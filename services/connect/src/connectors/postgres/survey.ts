@@ -1,13 +1,15 @@
 // The log contains no DDL, so the catalog is read at regular intervals.
-import { type Capture, isRefusal } from './capture.ts';
+import type { Capture } from './capture.ts';
 import {
   type CatalogColumn,
   type CatalogTable,
   type Definition,
+  indexed,
   markInvalidNames,
   readDefinitions,
   readTables,
 } from './catalog.ts';
+import { isRefusal } from './client.ts';
 import { parseLsn } from './pgoutput.ts';
 import { isBorrowed, isCaught, type Publication, queryPublication } from './publication.ts';
 
@@ -15,6 +17,8 @@ export interface SurveyedTable {
   readonly definition: Definition;
   /** The columns that changes contain. */
   readonly columns: readonly CatalogColumn[];
+  /** The unique columns that order a snapshot, if there are any. */
+  readonly order: readonly CatalogColumn[];
   /** The publication's condition for rows, as SQL. */
   readonly filter: string;
   /** PostgreSQL refuses `SET UNLOGGED` only for a table that a publication lists by its own name. */
@@ -55,6 +59,7 @@ function readSurvey(capture: Capture, lockTimeoutMs: number): Promise<Survey> {
     try {
       if (capture.hasInvalidNames) await markInvalidNames(client);
       const tables = await readTables(client, publication);
+      await capture.names.readAll(client);
       const all = tables.filter(({ isLogged }) => isLogged);
       const selected = new Map(all.filter(capture.isSelected).map((table) => [table.id, table]));
       const found = await queryPublication(client, capture.config);
@@ -70,9 +75,13 @@ function readSurvey(capture: Capture, lockTimeoutMs: number): Promise<Survey> {
         // Before version 18, the list can have generated columns although they are never sent.
         const isSent = ({ name, isGenerated }: CatalogColumn): boolean =>
           (attnames?.includes(name) ?? !isGenerated) && (capture.version >= 18 || !isGenerated);
+        const columns = definition.columns.filter(isSent);
+        // The offsets have the last key of a snapshot.
+        const visible = columns.filter(({ name, number }) => capture.names.isIncluded(definition, name, number));
         return {
           definition,
-          columns: definition.columns.filter(isSent),
+          columns,
+          order: indexed(definition, 'orderIndex', visible),
           filter: rowfilter ?? 'true',
           canBeUnlogged,
           isListedLate,

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type pg from 'pg';
-import { type CatalogColumn, type Definition, indexed, sqlName } from './catalog.ts';
+import { type CatalogColumn, type Definition, sqlName } from './catalog.ts';
 import { quoteName, quoteText } from './client.ts';
 import { copyOut } from './copy.ts';
 import type { Tuple } from './pgoutput.ts';
@@ -25,7 +25,7 @@ export class TableScan {
 
   constructor(surveyed: SurveyedTable) {
     this.surveyed = surveyed;
-    this.#key = indexed(surveyed.definition, 'orderIndex', surveyed.columns);
+    this.#key = surveyed.order;
     this.order = this.#key.map((column) => surveyed.columns.indexOf(column));
   }
 

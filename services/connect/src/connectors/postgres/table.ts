@@ -16,7 +16,7 @@ import { identityOf, positionOf, primaryKey, recordKey, type Versions } from './
 import type { Change, Relation, Tuple } from './pgoutput.ts';
 import { RowReader } from './reread.ts';
 import { configFor, earlierKeyField, inheritanceOf } from './schema-format.ts';
-import type { Config } from './settings.ts';
+import { type Config, customKeys } from './settings.ts';
 import type { TableState } from './table-state.ts';
 import { type CatalogType, type ColumnType, columnType } from './types.ts';
 
@@ -102,6 +102,9 @@ export class CapturedTable {
     this.#key = (key ?? [])
       .map((index) => columns[index] as Column)
       .map((column) => (inherited ? { ...column, schema: earlierKeyField(column.schema) } : column));
+    const sent = current?.columns.filter(({ isGenerated, number }) => !isGenerated && !versions.omitted.has(number));
+    const hidden = capture.names.hiddenPositions(relation, sent);
+    this.#refuseHiddenKey(hidden);
     this.form = formOf(relation, key ?? []);
     this.#isKeyKnown = key !== undefined;
     this.#untraced = this.#key.filter(({ isTraced }) => !isTraced).map(({ name }) => name);
@@ -110,7 +113,7 @@ export class CapturedTable {
     this.#reader = new RowReader(capture, versions, state, unique);
     // A registry refuses a schema that cannot read the earlier records, as one with a newly required field cannot.
     this.#columns = columns
-      .filter(({ name }) => capture.isIncluded(relation, name))
+      .filter(({ index }) => !hidden.has(index))
       .map((column) => {
         const now = catalog.get(column.index);
         const hasDefault =
@@ -127,6 +130,16 @@ export class CapturedTable {
 
   get hasKey(): boolean {
     return this.#key.length > 0;
+  }
+
+  #refuseHiddenKey(hidden: ReadonlySet<number>): void {
+    const { name: table } = this.state;
+    const column = this.#key.find(({ index }) => hidden.has(index));
+    if (column === undefined || customKeys(this.#capture.config['message.key.columns'])(table)) return;
+    throw new ConnectError(
+      `the lists of columns leave out ${table}.${column.name}, but the keys of records would contain it: ` +
+        'include the column, or name the columns that keys may have in message.key.columns',
+    );
   }
 
   /** The events of a row that moves to another partition have no order, which only a repair overcomes. */

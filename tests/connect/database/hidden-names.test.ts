@@ -1,0 +1,135 @@
+import { describe, expect, it } from 'vitest';
+import { captureStage } from './capture-stage.ts';
+
+const { stage, query, configOf, untilSlot, untilConfirmed } = captureStage();
+const plain = 'CREATE TABLE users (id int PRIMARY KEY, old int, ssn text, name text)';
+const parted = `${plain} PARTITION BY LIST (id); CREATE TABLE rest PARTITION OF users DEFAULT`;
+const insert = (table: string, id: number): string => `INSERT INTO ${table} VALUES (${id}, 'SECRET', 'shown${id}')`;
+const column = { 'column.exclude.list': 'shop.users.ssn' };
+const table = { 'table.exclude.list': 'shop.users' };
+let count = 0;
+
+/** Creates a database with the schema `shop`, and returns the vocabulary for its connector. */
+async function createShop(definition: string, settings: Record<string, string>) {
+  const name = `shop${++count}`;
+  await query(`SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE NOT active`);
+  await query(`CREATE DATABASE ${name}`);
+  const run = async (sql: string): Promise<void> => {
+    const session = await stage.database.connect(name);
+    await session.query(`SET search_path = shop, store, public; ${sql}`).finally(() => session.end());
+  };
+  await run(`CREATE SCHEMA shop; ${definition}; ALTER TABLE users DROP old; ${insert('users', 1)}`);
+  await run('ALTER TABLE users REPLICA IDENTITY FULL; CREATE TABLE public.marks (id serial PRIMARY KEY)');
+  const { 'table.include.list': _, ...base } = configOf(name, { name, 'publication.autocreate.mode': 'all_tables' });
+  const router = { 'transforms.r.type': 'RegexRouter', 'transforms.r.regex': '.*', 'transforms.r.replacement': name };
+  const config = { ...base, 'database.dbname': name, 'heartbeat.interval.ms': '100', transforms: 'r', ...router };
+  const start = (further?: Record<string, string>) => stage.start({ ...config, ...settings, ...further });
+  const stop = () => stage.stopTasks().then(() => untilSlot(name, 'NOT active'));
+  /** Returns all that the connector has written, once it has surveyed the catalog again. */
+  const output = async (): Promise<string> => {
+    await run('INSERT INTO public.marks DEFAULT VALUES');
+    for (const _ of [1, 2, 3]) await untilConfirmed(name);
+    await using admin = stage.cluster.client.admin();
+    const [end] = await admin.listOffsets([{ topic: name, partition: 0, spec: 'latest' }]);
+    return (await stage.read(name, Number(end?.offset))).map(({ key, value }) => `${key} ${value}`).join('\n');
+  };
+  return { run, start, stop, output };
+}
+
+describe.for(['running', 'stopped'])('while the connector is %s', (state) => {
+  const rename = (from: string, to: string): string => `ALTER TABLE users RENAME ${from} TO ${to}`;
+  const update = (name: string): string => `UPDATE ${name} SET name = 'shown2'`;
+  const partition = `CREATE TABLE two PARTITION OF users FOR VALUES IN (2); ${insert('users', 2)}`;
+  it.for<[string, string, Record<string, string>, string, boolean]>([
+    ['a renamed column', plain, column, `${rename('ssn', 'a')}; ${update('users')}; ${rename('a', 'b')}`, true],
+    ['a dropped column', plain, column, `${rename('ssn', 'a')}; ${update('users')}; ALTER TABLE users DROP a`, true],
+    ['a column of a renamed table', plain, column, `${rename('', 'people')}; ${update('people')}`, true],
+    ['a column in a renamed schema', plain, column, `ALTER SCHEMA shop RENAME TO store; ${update('users')}`, true],
+    ['a column of partitions', parted, column, `${rename('ssn', 'a')}; ${partition}`, true],
+    ['a column of a short-lived partition', parted, column, `${partition}; DROP TABLE two`, true],
+    [
+      'a column outside of an include list',
+      parted,
+      { 'column.include.list': 'shop.users.(id|name),public.marks.id' },
+      `${rename('name', 'label')}; ${partition}`,
+      true,
+    ],
+    ['a renamed table', plain, table, `${rename('', 'people')}; ${update('people')}`, false],
+    ['partitions', parted, table, `${partition}; ALTER TABLE users DETACH PARTITION rest; ${update('rest')}`, false],
+    [
+      'a new table of a renamed schema',
+      plain,
+      { 'schema.exclude.list': 'shop' },
+      `ALTER SCHEMA shop RENAME TO store; CREATE TABLE two (LIKE users INCLUDING ALL); ${insert('two', 2)}`,
+      false,
+    ],
+  ])('hides %s', async ([, definition, settings, migration, isShown]) => {
+    const { run, start, stop, output } = await createShop(definition, settings);
+    await start();
+    await output();
+    if (state === 'stopped') await stop();
+    await run(migration);
+    if (state === 'stopped') await start();
+    const text = await output();
+    expect(text + stage.worker.logs()).not.toContain('SECRET');
+    expect(text.includes('shown2')).toBe(isShown);
+  });
+});
+
+it('follows an included table through renames', async () => {
+  const { run, start, output } = await createShop(plain, { 'table.include.list': 'shop.users,public.marks' });
+  await start();
+  await output();
+  await run(`ALTER TABLE users RENAME TO people; ALTER SCHEMA shop RENAME TO store; ${insert('people', 2)}`);
+  expect(await output()).toContain('shown2');
+});
+
+it('stops at an entry that matches nothing, unless it names a future table', async () => {
+  const { run, start, output } = await createShop(plain, {});
+  for (const [kind, entry] of [
+    ['column', 'users.ssn'],
+    ['column', 'shop.ssn'],
+    ['column', 'shop\\.users\\.snn'],
+    ['table', 'users'],
+    ['table', 'shpo.users'],
+    ['schema', 'shpo'],
+  ] as const)
+    expect(await stage.failureOf(await start({ [`${kind}.exclude.list`]: entry }))).toContain(`matches no ${kind}`);
+  const task = await start({ 'column.exclude.list': 'shop.later.ssn', 'table.exclude.list': 'shop.audit,.*_old' });
+  expect(await output()).toContain('shown1');
+  await run('CREATE TABLE later (id int PRIMARY KEY, social text)');
+  expect(await stage.failureOf(task)).toContain('shop.later.ssn in column.exclude.list matches no column');
+});
+
+it('keeps an excluded key out of records', async () => {
+  const { start, output } = await createShop(
+    `${plain.replace(' PRIMARY KEY', '')}; ALTER TABLE users ADD PRIMARY KEY (ssn)`,
+    column,
+  );
+  expect(await stage.failureOf(await start())).toContain('keys of records would contain it');
+  await start({ 'message.key.columns': 'shop.users:id' });
+  expect(await output()).toMatch(/^(?!.*SECRET).*shown1/s);
+});
+
+it('stops if the rows of an excluded partition would have the name of its table', async () => {
+  const { start } = await createShop(parted, { 'table.include.list': 'shop.users', 'table.exclude.list': 'shop.rest' });
+  expect(await stage.failureOf(await start())).toContain('shop.rest is excluded');
+});
+
+it.for([
+  [
+    'table',
+    'CREATE TABLE t_new (id int PRIMARY KEY, ssn text, name text)',
+    'DROP TABLE users; ALTER TABLE t_new RENAME TO users',
+  ],
+  ['column', 'ALTER TABLE users ADD c_new text', 'ALTER TABLE users DROP name; ALTER TABLE users RENAME c_new TO name'],
+] as const)('asks if an excluded %s replaces a captured one', async ([kind, build, replace]) => {
+  const { run, start, output } = await createShop(`${plain}; ${build}`, { [`${kind}.exclude.list`]: '.*_new' });
+  const task = await start();
+  await output();
+  await run(replace);
+  const [, setting = '', value = ''] = /`(.*)=(.*)`/.exec(String(await stage.failureOf(task))) ?? [];
+  await start({ [setting]: value });
+  await run(insert('users', 2));
+  expect(await output()).toContain('shown2');
+});
