@@ -21,7 +21,7 @@ export async function benchCaptureLocks(scale: number): Promise<Figure[]> {
   await using worker = await cluster.startWorker({ settings: avroConverters(registry.url) });
   await database.query(`CREATE TABLE orders (id int PRIMARY KEY, v int);
     INSERT INTO orders SELECT i, 0 FROM generate_series(1, ${Math.ceil(500_000 * scale)}) i`);
-  const source = { 'topic.prefix': 'db', 'table.include.list': 'public.orders', 'auto.repair': 'true' };
+  const source = { 'topic.prefix': 'db', 'table.include.list': 'public.orders' };
   await worker.putConnector('source', { 'connector.class': 'PostgresSource', ...database.captureSettings, ...source });
   const figures: Figure[] = [];
   let columns = 0;

@@ -8,7 +8,7 @@ export * from './api/converter.ts';
 export * from './api/errors.ts';
 export type { Configurable, PluginConfig, PluginSetting, PluginSettings, Properties } from './api/plugin.ts';
 export type * from './api/record.ts';
-export type { Repair, RepairRequest, SourceRepairs } from './api/repairs.ts';
+export type { Repair, RepairCause, RepairRequest, SourceRepairs } from './api/repairs.ts';
 export * from './api/transform.ts';
 export type * from './api/warnings.ts';
 export { Decimal } from './data/decimal.ts';

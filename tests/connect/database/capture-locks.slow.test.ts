@@ -18,7 +18,7 @@ const shapes = {
 
 describe.each(postgresVersions)('a snapshot of PostgreSQL %i', { timeout: 120_000 }, (version) => {
   const { stage, query, configOf, events, captureAndStop, capture } = captureStage(version);
-  const { repaired, untilWarned } = repairStage(stage);
+  const { repaired } = repairStage(stage);
   const untilRow = (sql: string) => stage.until(async () => (await query(sql)).length > 0);
   const untilBlocked = () =>
     untilRow("SELECT FROM pg_stat_activity WHERE query ~ '^COPY' AND wait_event = 'ClientWrite'");
@@ -99,22 +99,22 @@ describe.each(postgresVersions)('a snapshot of PostgreSQL %i', { timeout: 120_00
     ['keyless', 'VACUUM FULL @'],
     ['keyless', 'CREATE INDEX CONCURRENTLY ON @ (v)'],
   ] as const)('ends with a complete repair of a %s table after %s', async (shape, sql) => {
-    const { name, config } = await create(shape, { 'auto.repair': 'true' });
+    const { name, config } = await create(shape);
     const task = await hold(config);
     await query(sql.replace('@', name));
     task.setPaused(false);
     expect(byId(await repaired(`db.public.${name}`))).toEqual(await rowsOf(name));
   });
 
-  it('repeats rows without a key for a concurrent index only if writes would wait, and then warns', async () => {
-    const { name, config } = await create('keyless');
+  it('gives way to a concurrent index with snapshot.mode=initial_only only if writes would wait', async () => {
+    const { name, config } = await create('keyless', { 'snapshot.mode': 'initial_only' });
     const task = await hold(config);
     const indexing = query(`CREATE INDEX CONCURRENTLY ON ${name} (v)`);
     await stage.until(() => stage.worker.logs().includes('a statement with CONCURRENTLY waits'));
     // The index waits for the statement too if that has a snapshot, which LOCK has not.
     await Promise.all([indexing, query(`BEGIN; LOCK ${name}; COMMIT`)]);
     task.setPaused(false);
-    await untilWarned(name, /a migration has made its snapshot start again/);
+    expect(byId(await repaired(`db.public.${name}`))).toEqual(await rowsOf(name));
   });
 
   it('gives way while its worker is suspended', async () => {
@@ -170,7 +170,7 @@ describe.each(postgresVersions)('a snapshot of PostgreSQL %i', { timeout: 120_00
     const migration = await stage.database.connect();
     onTestFinished(() => migration.end());
     await migration.query('BEGIN; CREATE INDEX other ON large (v); COMMIT; BEGIN; REINDEX INDEX other');
-    await capture('large', { 'unavailable.value.reread': 'always' });
+    await capture('large');
     await stage.until(() => stage.worker.logs().includes('changes wait while public.large is locked'));
     await migration.query('LOCK large; COMMIT');
     expect((await events('large', 2))[1].after).toMatchObject({ v: 2, pad: 'x'.repeat(10_000) });

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { checkSource, contractTimeoutMs, type Item } from '../harness/contract.ts';
 import { captureStage } from './capture-stage.ts';
 import { setup } from './debezium-scenario.ts';
-import { repairStage } from './repair-stage.ts';
 import type { Json } from './stage.ts';
 
 const { stage, query, configOf, capture, create, events, summary, untilSlot, untilConfirmed, captureAndStop } =
@@ -96,9 +95,9 @@ describe('changes', () => {
   it('make an equal table through the SQL sink', async () => {
     await query(`${setup}; INSERT INTO types (id, date, timestamp, timestamptz, time) VALUES
       (5, 'infinity', '-infinity', '0044-03-15 12:00 BC', '24:00'), (6, '0001-01-01 BC', '12345-01-01', '12345-01-01', NULL);
-      ALTER TABLE types DROP "bit(1)", DROP "bit(10)", DROP timetz; CREATE TABLE copy (LIKE types INCLUDING ALL)`);
+      CREATE TABLE copy (LIKE types INCLUDING ALL)`);
     const converter = { 'value.converter': 'JsonConverter' };
-    await capture('types', { ...converter, 'interval.handling.mode': 'string' });
+    await capture('types', converter);
     await events('types', 6);
     const target = { ...stage.database.sqlSettings, 'table.name.format': 'copy' };
     await stage.start({
@@ -135,20 +134,6 @@ describe('changes', () => {
     await capture('matrix', { 'errors.tolerance': 'all' });
     expect(await summary('matrix', 2)).toBe('r1 c3');
   });
-});
-
-it('warns of stale rows until a requested repair has announced all rows', async () => {
-  const { notes, untilWarned, untilQuiet, repaired } = repairStage(stage);
-  await create('stale');
-  await capture('stale');
-  await events('stale', 1);
-  await query('TRUNCATE stale; INSERT INTO stale VALUES (2)');
-  const { repair = [] } = await untilWarned('stale', /public.stale may keep rows/);
-  await stage.stopTasks();
-  await notes('stale').request(repair, false);
-  await capture('stale');
-  await untilQuiet('stale');
-  expect(await repaired('db.public.stale')).toMatchObject([{ op: 'r', after: { id: 2 } }]);
 });
 
 describe('the slot', () => {

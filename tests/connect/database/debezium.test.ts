@@ -52,6 +52,7 @@ it('writes the same keys, values, schemas and headers as Debezium', { timeout: i
         'slot.name': name,
         'skipped.operations': 'none',
         'unavailable.value.reread': 'never',
+        'lossy.conversions': 'allow',
         'key.converter': 'org.apache.kafka.connect.json.JsonConverter',
         'value.converter': 'org.apache.kafka.connect.json.JsonConverter',
       };

@@ -112,7 +112,10 @@ it('keeps an excluded key out of records', async () => {
 });
 
 it('stops if the rows of an excluded partition would have the name of its table', async () => {
-  const { start } = await createShop(parted, { 'table.include.list': 'shop.users', 'table.exclude.list': 'shop.rest' });
+  const { start } = await createShop(`${parted}; CREATE TABLE two PARTITION OF users FOR VALUES IN (2)`, {
+    'table.include.list': 'shop.users',
+    'table.exclude.list': 'shop.rest',
+  });
   expect(await stage.failureOf(await start())).toContain('shop.rest is excluded');
 });
 

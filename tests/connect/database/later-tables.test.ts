@@ -5,7 +5,7 @@ import { repairStage } from './repair-stage.ts';
 
 describe.each(postgresVersions)('the default publication of PostgreSQL %i', (version) => {
   const { stage, query, configOf, create, events, summary, untilSlot, untilConfirmed } = captureStage(version);
-  const { notes, warnings, untilWarned, untilQuiet } = repairStage(stage);
+  const { notes, warnings, untilWarned, untilQuiet, repaired } = repairStage(stage);
   const untilLogged = (text: string) => stage.until(() => new RegExp(text).test(stage.worker.logs()));
   const untilRead = (table: string) => untilLogged(`"public.${table}".*snapshot of a table is complete`);
   const warningIds = async (name: string) => (await warnings(name)).map(({ id }) => id);
@@ -41,7 +41,7 @@ describe.each(postgresVersions)('the default publication of PostgreSQL %i', (ver
 
   it('delivers each event of a later outbox once, and lets tables without a key be written', async () => {
     const router = { transforms: 'outbox', 'transforms.outbox.type': 'EventRouter' };
-    await start('outbox', { ...router, 'auto.repair': 'true', 'heartbeat.interval.ms': '10000' });
+    await start('outbox', { ...router, 'heartbeat.interval.ms': '10000' });
     await untilWarned('outbox', /matches no table/);
     await query('CREATE TABLE keyless AS SELECT 1 AS id; UPDATE keyless SET id = 2; DELETE FROM keyless');
     const send = (id: number): string =>
@@ -96,7 +96,7 @@ describe.each(postgresVersions)('the default publication of PostgreSQL %i', (ver
 
   it.for(['default', 'full'])('repeats no row of a later table without a key, identity %s', async (identity) => {
     const name = `log_${identity}`;
-    await follow(name);
+    await follow(name, identity === 'default' ? { 'skipped.operations': 'u,d' } : {});
     await query(`CREATE TABLE ${name} (id int); ALTER TABLE ${name} REPLICA IDENTITY ${identity};
       INSERT INTO ${name} VALUES (1), (2)`);
     await untilRead(name);
@@ -106,17 +106,18 @@ describe.each(postgresVersions)('the default publication of PostgreSQL %i', (ver
   });
 
   it.for([
-    ['loaded', '', 'c1 c2 c3 c9', []],
-    ['edited', 'UPDATE edited SET v = NULL WHERE id = 1', 'c1 c2 c3 r1 r2 r3 c9', []],
-    ['thinned', 'UPDATE thinned SET id = 4 WHERE id = 1', 'c1 c2 c3 r2 r3 r4 c9', ['rows:public.thinned']],
-  ] as const)('compares checksums if the first rows are too large to keep: %s', async ([name, sql, expected, ids]) => {
+    ['loaded', '', 'c1 c2 c3 c9'],
+    ['edited', 'UPDATE edited SET v = NULL WHERE id = 1', 'c1 c2 c3 r1 r2 r3 c9'],
+    ['thinned', 'UPDATE thinned SET id = 4 WHERE id = 1', 'c1 c2 c3 r2 r3 r4 c9'],
+  ] as const)('compares checksums if the first rows are too large to keep: %s', async ([name, sql, expected]) => {
     await follow(name, { 'column.exclude.list': `public.${name}.v` });
     await query(`CREATE TABLE ${name} ${keyed};
       INSERT INTO ${name} VALUES (1, repeat('x', 34000000)), (2, ''), (3, ''); ${sql}`);
     await untilRead(name);
     await query(`INSERT INTO ${name} VALUES (9)`);
     expect(await summary(name, expected.split(' ').length)).toBe(expected);
-    expect((await warningIds(name)).sort()).toEqual([`early:public.${name}`, ...ids]);
+    await stage.until(async () => String(await warningIds(name)) === `early:public.${name}`);
+    expect(stage.worker.logs().includes(`public.${name} is repaired`)).toBe(name === 'thinned');
   });
 
   it('reads the rows of a new table that received its key column after them', async () => {
@@ -125,7 +126,7 @@ describe.each(postgresVersions)('the default publication of PostgreSQL %i', (ver
     expect(await summary('numbered', 1)).toBe('r1');
   });
 
-  it('asks for a repair if a restart comes between the first inserts and the snapshot', async () => {
+  it('repairs a table if a restart comes between the first inserts and the snapshot', async () => {
     await follow('torn');
     const slow = await stage.database.connect();
     await slow.query('BEGIN; SELECT txid_current()');
@@ -133,7 +134,7 @@ describe.each(postgresVersions)('the default publication of PostgreSQL %i', (ver
     await untilConfirmed('torn');
     await stop('torn').finally(() => slow.end());
     await follow('torn');
-    expect(await untilWarned('torn', /public.torn may keep rows/)).toMatchObject({ repair: ['public.torn'] });
+    expect(await repaired('db.public.torn')).toMatchObject([{ after: { id: 2 } }]);
   });
 
   it('has every change of a new partition, also after it is detached', async () => {
@@ -174,7 +175,8 @@ describe.each(postgresVersions)('the default publication of PostgreSQL %i', (ver
     expect(await summary('alone', 2)).toBe('r1 c2');
     const { steps } = await untilWarned('alone', /updates and deletes of public.alone are not captured/);
     await query(steps[0]!.text);
-    await stage.until(async () => String(await warningIds('alone')) === 'rows:public.alone');
+    expect(await repaired('db.public.alone')).toHaveLength(2);
+    await untilQuiet('alone');
   });
 
   it('is not extended for a role that may not replicate or may not read the table', async () => {
@@ -210,7 +212,9 @@ describe.each(postgresVersions)('the default publication of PostgreSQL %i', (ver
     await create(name);
     await follow(name);
     await query(`${sql}; COMMIT; INSERT INTO ${name} VALUES (2), (3)`);
-    expect(await summary(name, expected.split(' ').length)).toBe(expected);
+    // A repair follows, because the publication has changed.
+    const changes = (await summary(name, expected.split(' ').length)).split(' ');
+    expect(changes.filter((one, i) => i === 0 || one.startsWith('c')).join(' ')).toBe(expected);
   });
 
   it.for([

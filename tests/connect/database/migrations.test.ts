@@ -170,27 +170,24 @@ describe.each(postgresVersions)('PostgreSQL %i', (version) => {
   });
 
   describe('DDL', () => {
-    it('is a warning if it changes rows, until the table may be read again', async () => {
+    it('starts a repair if it changes rows', async () => {
       await query("CREATE TYPE mood AS ENUM ('sad')");
-      await create('warned', 'mood');
+      await create('warned', "mood DEFAULT 'sad'");
       await follow('warned');
       await query("ALTER TABLE warned ADD y int; ALTER TYPE mood ADD VALUE 'glad' BEFORE 'sad'");
       await query('ALTER TABLE warned ADD x int NOT NULL DEFAULT 7');
-      await untilLogged('"warn".*public.warned may differ .* x was added');
-      expect(stage.worker.logs().match(/public.warned may/g)).toHaveLength(1);
+      expect((await events('warned', 2))[1].after).toEqual({ id: 1, v: 'sad', y: null, x: 7 });
+      expect(stage.worker.logs().match(/public.warned is repaired.*/g)).toEqual([
+        expect.stringContaining('x was added'),
+      ]);
       await query("ALTER TYPE mood RENAME VALUE 'sad' TO 'blue'");
-      await untilLogged('"warn".*public.warned may differ .* v was altered');
-      await stage.stopTasks();
-      await follow('warned', { 'snapshot.on.schema.change': 'true' });
-      expect((await events('warned', 2))[1].after).toEqual({ id: 1, v: null, y: null, x: 7 });
-      await query('TRUNCATE warned');
-      await untilLogged('"warn".*public.warned may keep rows .* TRUNCATE');
+      expect((await events('warned', 3))[2].after.v).toBe('blue');
     });
 
     it('that gives a time its zone does the same in the copy', async () => {
       await create('zoned', "timestamp DEFAULT '2024-05-06 09:00'");
       const converter = { 'value.converter': 'JsonConverter' };
-      await follow('zoned', { ...converter, 'snapshot.on.schema.change': 'true' });
+      await follow('zoned', converter);
       const sink = {
         'connector.class': 'SqlSink',
         'insert.mode': 'upsert',
@@ -247,8 +244,7 @@ describe.each(postgresVersions)('PostgreSQL %i', (version) => {
       await query('CREATE TABLE whole_1 PARTITION OF whole FOR VALUES IN (1); INSERT INTO whole VALUES (1), (2)');
       expect(await summary('whole', 2)).toBe('c1 c2');
       await query('TRUNCATE whole_rest');
-      await untilLogged('public.whole may keep rows .* partition was truncated');
-      expect(stage.worker.logs()).not.toContain('public.whole may differ');
+      await untilLogged('public.whole is repaired, because a partition was truncated');
     });
 
     const generated = (kind: string): string =>
@@ -274,14 +270,17 @@ describe.each(postgresVersions)('PostgreSQL %i', (version) => {
       async (mode) => {
         const name = `appended_${mode}`;
         await query(`CREATE TABLE ${name} (id int); INSERT INTO ${name} VALUES (1)`);
-        await follow(name, { 'publication.autocreate.mode': mode });
-        await untilLogged(`not captured.*public.${name}`);
+        const settings = { 'publication.autocreate.mode': mode };
+        expect(await stage.failureOf(await capture(name, settings))).toContain(`deletes of public.${name} cannot be`);
+        await follow(name, { ...settings, 'skipped.operations': 'u,d' });
         await query(`UPDATE ${name} SET id = 2; INSERT INTO ${name} VALUES (3)`);
         await events(name, 2);
         await query(`ALTER TABLE ${name} ADD PRIMARY KEY (id)`);
-        await untilLogged(`public.${name} may differ`);
+        await events(name, 4);
+        await stage.stopTasks();
+        await follow(name, settings);
         await query(`UPDATE ${name} SET id = id WHERE id = 3`);
-        expect((await events(name, 3)).map(({ op, after }) => op + after.id)).toEqual(['r1', 'c3', 'u3']);
+        expect((await events(name, 5)).map(({ op, after }) => op + after.id).join(' ')).toBe('r1 c3 r2 r3 u3');
       },
     );
 

@@ -150,20 +150,21 @@ describe.each(postgresVersions)('unselected tables in PostgreSQL %i', (version) 
 
   it('repairs a table that depends on the catch-all while the owner of the publication is down', async () => {
     await createStopped();
-    await follow({ ...(await createGuest()), 'auto.repair': 'true' });
+    await follow(await createGuest());
     await run(`${bad}; INSERT INTO guests VALUES (1)`);
     await expectEvents('guests', 'r1');
   });
 
-  it('skips the transaction and asks for a repair if the main publication has the unselected row', async () => {
+  it('skips the transaction and reads the tables again if the main publication has the unselected row', async () => {
     await create();
     await run(`CREATE PUBLICATION ${name} FOR ALL TABLES`);
     await follow();
+    await stop();
     await run("INSERT INTO files VALUES ('')", `${order(1)}; ${bad}; ${order(2)}`, order(3));
     await run(unprintableTables['column name']!('t'), order(4));
-    await expectEvents('orders', 'r0 c1 c3 c4');
+    await follow();
+    await expectEvents('orders', 'r0 c1 c3 c4 r0 r1 r2 r3 r4');
     await untilWarned(name, /topics may lack events/);
-    expect(await untilWarned(name, /copies of public.orders.*skipped/)).toMatchObject({ repair: ['public.orders'] });
   });
 
   it.for(encodings)('fails at such a row of a selected table in %s, and names the way out', async (encoding) => {

@@ -5,7 +5,8 @@ import { repairStage } from './repair-stage.ts';
 const { stage, query, configOf, capture, create, summary, untilConfirmed, captureAndStop } = captureStage();
 const { notes, warnings, untilWarned, untilQuiet, repaired } = repairStage(stage);
 const often = { 'heartbeat.interval.ms': '50' };
-const automatic = { ...often, 'auto.repair': 'true' };
+
+const statementIn = (trace: string | undefined): string => /`(ALTER .*?)`/.exec(String(trace))?.[1] as string;
 
 async function expectRepaired(table: string, topic = `db.${table}`): Promise<void> {
   const rows = (await repaired(topic)).map(({ after }) => after);
@@ -37,7 +38,7 @@ describe('a change without events', () => {
     ['emptied', plain, 'TRUNCATE t'],
     ['rekeyed', plain, 'ALTER TABLE t ALTER id TYPE text USING id + 5'],
     ['replaced', plain, `DROP TABLE t; ${plain}; INSERT INTO t VALUES (3)`],
-  ] as const)('is a warning until the repair: %s', async ([name, definition, change]) => {
+  ] as const)('is repaired: %s', async ([name, definition, change]) => {
     const run = (sql: string) => query(`SET search_path = ${name}, public; ${sql}`);
     const settings = { ...often, 'table.include.list': `${name}.t` };
     await run(`CREATE SCHEMA ${name}; ${definition}; INSERT INTO t VALUES (1), (2);
@@ -45,14 +46,12 @@ describe('a change without events', () => {
     await captureAndStop(name, settings);
     expect(await warnings(name)).toEqual([]);
     await run(change);
-    for (const _ of ['first run', 'restart']) await captureAndStop(name, settings);
-    expect(await warnings(name)).toMatchObject([{ steps: [{ text: `naru repair ${name} ${name}.t --url URL` }] }]);
-    await repair(name, `${name}.t`, settings);
-    await untilQuiet(name);
+    await capture(name, settings);
     await expectRepaired(`${name}.t`);
+    await untilQuiet(name);
   });
 
-  it('is repaired without an operator, together with the other tables of its topic', async () => {
+  it('is repaired together with the other tables of its topic', async () => {
     await query(`CREATE TABLE shard (id int PRIMARY KEY) PARTITION BY LIST (id);
       ${[1, 2, 3].map((id) => `CREATE TABLE shard${id} PARTITION OF shard FOR VALUES IN (${id})`).join(';')};
       INSERT INTO shard VALUES (1), (2), (3)`);
@@ -61,7 +60,7 @@ describe('a change without events', () => {
       'transforms.r.regex': '.*',
       'transforms.r.replacement': 'all',
     };
-    await capture('shard', { ...automatic, 'table.include.list': 'public.shard.', transforms: 'r', ...router });
+    await capture('shard', { ...often, 'table.include.list': 'public.shard.', transforms: 'r', ...router });
     await untilConfirmed('shard');
     await query('DROP TABLE shard2');
     await expectRepaired('shard', 'all');
@@ -76,13 +75,13 @@ describe('a change without events', () => {
     await untilWarned('back', /public.back was dropped/);
     await stage.stopTasks();
     await query('CREATE TABLE back (id int PRIMARY KEY)');
-    await capture('back', automatic);
+    await capture('back', often);
     await expectRepaired('public.back');
     await untilQuiet('back');
     await stage.stopTasks();
     await stage.worker.worker.alterOffsets({ name: 'back', ...configOf('back') }, 'reset');
     await capture('back');
-    await untilWarned('back', /public.back may keep rows .* before the first offset/);
+    await stage.until(() => /public.back is repaired, .* before the first offset/.test(stage.worker.logs()));
   });
 });
 
@@ -91,11 +90,11 @@ it.for([
   ['reborn', 'DROP TABLE reborn; CREATE TABLE reborn (id int PRIMARY KEY); INSERT INTO reborn VALUES (1)'],
 ] as const)('repairs a table when a column returns that copies have kept: %s', async ([name, drop]) => {
   await create(name, "text DEFAULT 'old'");
-  await captureAndStop(name, automatic);
+  await captureAndStop(name, often);
   for (const sql of [drop, `ALTER TABLE ${name} ADD other int`, `ALTER TABLE ${name} ADD v text`]) {
     await stage.stopTasks();
     await query(sql);
-    await capture(name, automatic);
+    await capture(name, often);
     await untilConfirmed(name);
     if (sql.includes('CREATE TABLE')) await notes(name).dismiss((await untilWarned(name, /before it joined/)).id);
     await untilQuiet(name);
@@ -104,29 +103,16 @@ it.for([
   await expectRepaired(`public.${name}`);
 });
 
-it('names the selected tables and columns that are not captured', async () => {
-  await query(`CREATE TABLE good (id int PRIMARY KEY, g int GENERATED ALWAYS AS (id) STORED);
-    CREATE UNLOGGED TABLE fast (id int PRIMARY KEY); INSERT INTO fast VALUES (1)`);
-  await capture('good', { ...often, 'table.include.list': 'public.good,public.fast,public.tpyo' });
-  await untilWarned('good', /public.tpyo in table.include.list matches no table/);
-  await untilWarned('good', /public.good.g is not captured/);
-  for (const { text } of (await untilWarned('good', /public.fast is not captured/)).steps) await query(text);
-  expect(await summary('fast', 1)).toBe('r1');
-  await stage.stopTasks();
-  await capture('good', { 'table.include.list': 'public.good,public.fast', 'column.exclude.list': 'public.good.g' });
-  await untilQuiet('good');
-});
-
-it('warns of a key outside of the replica identity, and its steps get past a delete without that key', async () => {
+it('stops at a key outside of the replica identity, and its steps get past a delete without that key', async () => {
   await query("CREATE TABLE custom (id int PRIMARY KEY, v text); INSERT INTO custom VALUES (1, 'a'), (2, 'b')");
   const settings = { ...often, 'message.key.columns': 'public.custom:v' };
   const task = await capture('custom', settings);
   await untilConfirmed('custom');
   await query("UPDATE custom SET v = 'c' WHERE id = 1");
-  const { steps } = await untilWarned('custom', /public.custom keep the old row/);
+  const trace = await stage.failureOf(task);
   await query('DELETE FROM custom WHERE id = 2');
-  expect(await stage.failureOf(task)).toContain('`naru repair custom public.custom`');
-  await query(steps[0]!.text);
+  expect(await stage.failureOf(await capture('custom', settings))).toContain('`naru repair custom public.custom`');
+  await query(statementIn(trace));
   await repair('custom', 'public.custom', settings);
   await untilQuiet('custom');
   await expectRepaired('public.custom');
@@ -143,7 +129,7 @@ it('reports a changed key of a partition whose root has no replica identity', as
 
 it('warns of a skipped row until a repair has written it', async () => {
   await create('skips', "int[] DEFAULT '{{1},{2}}'");
-  await capture('skips', { ...automatic, 'errors.tolerance': 'all' });
+  await capture('skips', { ...often, 'errors.tolerance': 'all' });
   await untilWarned('skips', /db.public.skips lack rows/);
   await query("UPDATE skips SET v = '{1}'");
   await repair('skips', 'public.skips');
@@ -151,26 +137,19 @@ it('warns of a skipped row until a repair has written it', async () => {
   await expectRepaired('public.skips');
 });
 
-it('warns of a changed value, with the setting that keeps it', async () => {
-  await create('months', "interval DEFAULT '1 month'");
-  await capture('months');
-  const { steps } = await untilWarned('months', /db.public.months differ.*public.months.v/);
-  await repair('months', 'public.months', Object.fromEntries([steps[0]!.text.split('=')]));
-  await untilQuiet('months');
-  expect((await repaired('db.public.months'))[0].after.v).toMatch(/^P(0Y)?1M/);
-});
-
 it('lets the application write to tables that never had a key or have lost it', async () => {
   await create('own');
-  await capture('own', { ...automatic, 'publication.autocreate.mode': 'all_tables' });
+  const { 'publication.autocreate.mode': _, ...settings } = configOf('own', { name: 'own', ...often });
+  const task = await stage.start(settings);
   await untilConfirmed('own');
   await query('CREATE TABLE unrelated AS SELECT 1 AS id; DELETE FROM unrelated');
   await query('ALTER TABLE own DROP CONSTRAINT own_pkey');
-  const { steps } = await untilWarned('own', /not captured.*public.own/);
+  const trace = await stage.failureOf(task);
   await query('UPDATE own SET id = 2');
-  await query(steps[0]!.text);
-  await untilQuiet('own');
+  await query(statementIn(trace));
+  await stage.start(settings);
   await expectRepaired('public.own');
+  await untilQuiet('own');
 });
 
 it('publishes only selected tables by default, and reads a later one despite snapshot.mode=no_data', async () => {

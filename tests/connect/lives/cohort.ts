@@ -88,8 +88,6 @@ export async function runCohort(seeds: readonly number[], without: readonly stri
   const { dice, each } = stageOf('start');
   await each(async (database) => {
     if (!database.features.has('upgrade')) await database.startConnectors();
-    else if (!database.features.has('old-settings'))
-      await database.copy.configure('capture', { 'auto.repair': 'true' });
     await migrate(database);
     await database.check();
     await database.play(8, migrationShare);

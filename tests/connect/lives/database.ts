@@ -38,13 +38,12 @@ export class Database {
       'two-tasks': 0.25,
       // Twelve consecutive databases upgrade each format once.
       upgrade: number % 3 === 0 ? 1 : 0,
-      'old-settings': 0.5,
+      placeholders: 0.5,
       'publish-all': 0.4,
       'failover-slot': 0.7,
     };
     for (const [feature, share] of Object.entries(shares))
       if (dice.chance(share) && !without.includes(feature)) this.features.add(feature);
-    if (!this.features.has('upgrade')) this.features.delete('old-settings');
     const offered = this.features.has('mysql') ? (number % 2 === 0 ? 'generated-keys' : 'required-keys') : 'pooler';
     // The earlier release supports none of these, so its databases are the plain ones.
     const hosting = number % 3 === 0 || without.includes(offered) ? undefined : offered;
@@ -82,7 +81,11 @@ export class Database {
   startConnectors(): Promise<void> {
     const { features } = this;
     return this.copy.start(
-      { 'slot.failover': String(features.has('failover-slot')), 'table.exclude.list': '.*_part[01]' },
+      {
+        'slot.failover': String(features.has('failover-slot')),
+        'table.exclude.list': '.*_part[01]',
+        ...(features.has('placeholders') && { 'unavailable.value.reread': 'needed' }),
+      },
       { 'tasks.max': features.has('two-tasks') ? 2 : 1 },
     );
   }

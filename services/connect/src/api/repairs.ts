@@ -19,13 +19,16 @@ export interface Repair {
   readonly start: readonly number[];
   /** The offsets before which all rows have been written. Undefined while the source still reads them. */
   readonly end?: readonly number[] | undefined;
-  /** Set unless an operator has asked for the repair. */
+  /** Set unless an operator has asked for the repair. A sink must then not delete rows that it may not own. */
   readonly isAutomatic?: true | undefined;
-  /** The latest repair before which rows may have vanished without events, or 0. By default, it is this one. */
-  readonly removalId?: number | undefined;
-  /** Set if another connector writes the topic too, whose rows the repair lacks. */
+  /** Set if another connector writes the topic too. A sink must then neither skip records nor delete rows. */
   readonly isShared?: true | undefined;
+  /** The last repair of the topic before which rows may have vanished without events, or 0. The default is `id`. */
+  readonly removalId?: number | undefined;
 }
+
+/** Why a source repairs a table by itself: `rows` may have vanished without events, or only their `values` differ. */
+export type RepairCause = 'rows' | 'values';
 
 /** An operator's request to copy a table again. */
 export interface RepairRequest {
@@ -49,9 +52,16 @@ export interface SourceRepairs {
   hasRecords(topic: string): Promise<boolean>;
   /**
    * Stores the yielded offsets, and announces that all rows follow. It warns and returns undefined if it cannot, or if
-   * `isPartial` says that the topic also has the rows of other tables.
+   * `isPartial` says that the topic also has the rows of other tables. An operator's repair has no `cause`.
    */
-  begin(topic: string, tables: readonly string[], isPartial?: boolean): Promise<Repair | undefined>;
+  begin(
+    topic: string,
+    tables: readonly string[],
+    isPartial?: boolean,
+    cause?: RepairCause,
+  ): Promise<Repair | undefined>;
+  /** Returns the other connectors that have claimed something, and replaces them if `isTaken` is set. @internal */
+  otherOwners?(resource: string, isTaken: boolean): Promise<string[]>;
   /** Stores the yielded offsets, and announces that all rows are written. The call may be repeated. */
   end(repair: Repair): Promise<void>;
   /** Warns that the topic lacks a record, until its next repair begins. */

@@ -16,7 +16,33 @@ export const unavailableSettings = {
 
 type Context = TaskContext<PluginConfig<typeof unavailableSettings>>;
 
-const fullIdentity = 'give the source table REPLICA IDENTITY FULL or its connector unavailable.value.reread=always';
+const fullIdentity = 'give the source table REPLICA IDENTITY FULL';
+
+/** Change capture gives this header to a record that has a placeholder. Its value is the text of the placeholder. */
+export const unavailableHeader = '__naru.unavailable';
+
+function pathOf(value: unknown, isPlaceholder: (value: unknown) => boolean): string | undefined {
+  if (!isFields(value)) return undefined;
+  for (const name in value) {
+    if (isPlaceholder(value[name])) return name;
+    const inner = pathOf(value[name], isPlaceholder);
+    if (inner !== undefined) return `${name}.${inner}`;
+  }
+  return undefined;
+}
+
+/** Protects a sink that does not know placeholders, which it shows by lacking `unavailable.value.placeholder`. */
+export function refusePlaceholder({ headers, value }: SinkRecord): void {
+  const mark = headers.find(({ key }) => key === unavailableHeader);
+  if (mark === undefined || value === null) return;
+  // A transform may have removed the field.
+  const field = isFields(value) ? pathOf(value, placeholderTest(String(mark.value))) : 'the record';
+  if (field === undefined) return;
+  throw new DataError(
+    `${field} has a placeholder for an unchanged large value that change capture could not read: ${fullIdentity}, ` +
+      `and skip the record with errors.tolerance=all, or deliver it by removing ${unavailableHeader} with DropHeaders`,
+  );
+}
 
 /** Keeps the placeholders of change events from overwriting the values that they stand for. */
 export class UnavailableValues {
@@ -31,13 +57,7 @@ export class UnavailableValues {
 
   /** Returns the path of the first field that has the placeholder. */
   find(value: unknown): string | undefined {
-    if (!isFields(value)) return undefined;
-    for (const name in value) {
-      if (this.isPlaceholder(value[name])) return name;
-      const inner = this.find(value[name]);
-      if (inner !== undefined) return `${name}.${inner}`;
-    }
-    return undefined;
+    return pathOf(value, this.isPlaceholder);
   }
 
   without(value: Fields): Fields {

@@ -1,12 +1,18 @@
 import { type Admin, TopicAuthorizationError } from '@naru/client';
 import type { ConversionLoss } from '../api/converter.ts';
-import { type Repair, type RepairRequest, repairCommand, type SourceRepairs } from '../api/repairs.ts';
+import {
+  type Repair,
+  type RepairCause,
+  type RepairRequest,
+  repairCommand,
+  type SourceRepairs,
+} from '../api/repairs.ts';
 import type { RepairStep, Warning } from '../api/warnings.ts';
 import type { SourcePlan } from '../plugins/plan.ts';
 import { isTopicName } from '../plugins/topic-settings.ts';
 import type { TaskScope } from '../tasks/task.ts';
 import { ensureTopic, partitionCount, withTopicIds } from '../tasks/topics.ts';
-import type { StoredRequest } from './notes.ts';
+import { type StoredRequest, topicResource } from './notes.ts';
 import { RepairLog } from './repair-log.ts';
 import { topicRouter } from './routes.ts';
 
@@ -49,18 +55,27 @@ export class Announcer implements SourceRepairs {
     }
   }
 
-  async begin(ownTopic: string, tables: readonly string[], isPartial = false): Promise<Repair | undefined> {
+  async begin(
+    ownTopic: string,
+    tables: readonly string[],
+    isPartial = false,
+    cause?: RepairCause,
+  ): Promise<Repair | undefined> {
     const { warnings } = this.#scope.context;
     const topic = this.routeOf(ownTopic);
     // Without this, a restart could repeat older records after the start, although they have another key or schema.
     await this.#commit();
     this.#changed.delete(topic ?? ownTopic);
-    for (const cause of ['changed', 'late', 'moved', 'skipped']) await warnings?.clear(`${cause}:${topic ?? ownTopic}`);
+    for (const kind of ['changed', 'late', 'moved', 'skipped']) await warnings?.clear(`${kind}:${topic ?? ownTopic}`);
     const isWhole = topic !== undefined && !isPartial;
-    const repair = isWhole ? await this.#announceStart(topic, tables) : undefined;
+    const repair = isWhole ? await this.#announceStart(topic, tables, cause) : undefined;
     const id = `unannounced:${topic ?? ownTopic}`;
     await (repair ? warnings?.clear(id) : warnings?.raise(this.#unannounced(id, tables, isWhole)));
     return repair;
+  }
+
+  otherOwners(resource: string, isTaken: boolean): Promise<string[]> {
+    return this.#scope.host.otherOwners(resource, isTaken);
   }
 
   async end(repair: Repair): Promise<void> {
@@ -114,14 +129,22 @@ export class Announcer implements SourceRepairs {
   }
 
   /** Returns undefined if the worker lacks the permission. */
-  async #announceStart(topic: string, tables: readonly string[]): Promise<Repair | undefined> {
+  async #announceStart(topic: string, tables: readonly string[], cause?: RepairCause): Promise<Repair | undefined> {
     const { environment, plan, context } = this.#scope;
     if (environment.settings['topic.creation.enable']) await ensureTopic(this.#admin, plan.newTopic(topic));
     const start = await this.#endOffsets(topic);
     const [described] = start.length === 0 ? [] : await withTopicIds(this.#admin, [{ topic, partition: 0 }]);
     // The time keeps the ids growing even if the earlier announcements have been deleted.
-    const id = Math.max(Math.floor(context.clock.wallMs()), ((await this.#log.latest()).get(topic)?.id ?? 0) + 1);
-    const repair = { topic, topicId: described?.topicId, id, connector: context.connector, tables, start };
+    const last = (await this.#log.latest()).get(topic);
+    const id = Math.max(Math.floor(context.clock.wallMs()), (last?.id ?? 0) + 1);
+    // Only an operator can know that the rows of another connector are obsolete.
+    const others = await this.otherOwners(topicResource(topic), cause === undefined);
+    const repair: Repair = {
+      ...{ topic, topicId: described?.topicId, id, connector: context.connector, tables, start },
+      ...(cause !== undefined && { isAutomatic: true }),
+      ...(cause !== undefined && others.length > 0 && { isShared: true }),
+      ...(cause === 'values' && { removalId: last?.removalId ?? last?.id ?? 0 }),
+    };
     try {
       await this.#log.announce(repair);
       return repair;

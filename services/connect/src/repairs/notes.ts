@@ -30,6 +30,11 @@ export function parseWarning(text: string): Warning | undefined {
 /** Gaps with further ids share one warning. */
 const warningsMax = 500;
 
+/** All connectors share these entries, which say who uses a topic or a replication slot. */
+const claimsOwner = '\tclaims';
+
+export const topicResource = (topic: string): string => `topic ${topic}`;
+
 const isTime = (value: unknown): value is number => typeof value === 'number' && new Date(value).getTime() >= 0;
 
 /**
@@ -104,8 +109,20 @@ export class Notes {
   async setPartitions(topic: string, count: number, ifGrown: Warning): Promise<boolean> {
     const old = (await this.#store.read(this.#owner)).find(({ partition }) => partition.topic === topic)?.offset?.count;
     const isRaised = typeof old === 'number' && old < count && (await this.setWarning(ifGrown.id, ifGrown));
-    if (old !== count) await this.#store.write([this.#entry({ topic }, { count })]);
+    const claim = this.#claim(topicResource(topic));
+    if (old !== count || !(await this.#store.read(claimsOwner)).some(({ key }) => key === claim.key))
+      await this.#store.write([this.#entry({ topic }, { count }), claim]);
     return isRaised;
+  }
+
+  /** Returns the other connectors that have claimed a resource. With `isTaken`, this one replaces them. */
+  async otherOwners(resource: string, isTaken: boolean): Promise<string[]> {
+    const own = this.#claim(resource);
+    const claims = (await this.#store.read(claimsOwner)).filter(({ partition }) => partition.resource === resource);
+    const others = claims.filter(({ key }) => key !== own.key);
+    if (isTaken && (others.length > 0 || claims.length === 0))
+      await this.#store.write([own, ...others.map((claim) => ({ ...claim, offset: null }))]);
+    return others.map(({ partition }) => String(partition.connector));
   }
 
   /** Returns whether the warning exists. */
@@ -136,6 +153,11 @@ export class Notes {
   #damaged(id: string): Warning {
     const text = repairCommand(this.#connector, ['--dismiss', id]);
     return { id, message: `the stored text of the warning ${id} is damaged`, steps: [{ kind: 'command', text }] };
+  }
+
+  #claim(resource: string): StoredOffset {
+    const partition = { resource, connector: this.#connector };
+    return { key: JSON.stringify([claimsOwner, partition]), partition, offset: { isClaimed: true } };
   }
 
   #entry(partition: SourceFields, offset: SourceFields | null): StoredOffset {

@@ -15,8 +15,8 @@ const forbiddenMs = 60_000;
 /** Returns undefined unless the text is an announcement. */
 export function parseRepair(text: string): Repair | undefined {
   const fields = fieldsIn(text);
-  const { topic, topicId = '', id, connector, tables, start, end = [] } = fields;
-  const isValid = [[topic, topicId, connector], tables].every(isTexts) && [[id], start, end].every(isCounts);
+  const { topic, topicId = '', id, connector, tables, start, end = [], removalId = 0 } = fields;
+  const isValid = [[topic, topicId, connector], tables].every(isTexts) && [[id, removalId], start, end].every(isCounts);
   return isValid && isTopicName(topic as string) ? (fields as unknown as Repair) : undefined;
 }
 

@@ -7,6 +7,7 @@ import { DataError } from '../api/errors.ts';
 import type { ConnectRecord, Header, SinkRecord, TopicOffset } from '../api/record.ts';
 import type { Predicate, Transform } from '../api/transform.ts';
 import type { Warnings } from '../api/warnings.ts';
+import { refusePlaceholder } from '../connectors/unavailable-values.ts';
 import { keyValues } from '../data/key-values.ts';
 import type { SchemaAndValue } from '../data/schema.ts';
 import type { Part, Plan } from '../plugins/plan.ts';
@@ -90,6 +91,7 @@ export async function createPipeline(plan: Plan, log?: ClientLogger, warnings?: 
     steps,
     hasUserSteps,
   );
+  pipeline.knowsPlaceholders = 'unavailable.value.placeholder' in plan.config;
   pipeline.reportLosses(({ topic, problem, setting }) => {
     const fix = setting ? ([{ kind: 'setting', text: setting }] as const) : undefined;
     warnings?.reportGap({
@@ -109,6 +111,8 @@ export async function createPipeline(plan: Plan, log?: ClientLogger, warnings?: 
 export class Pipeline {
   /** Built-in plugins neither change their arguments nor reuse their results, which saves the copies. */
   readonly hasUserCode: boolean;
+  /** Whether the sink handles change capture's placeholders itself. */
+  knowsPlaceholders = false;
   readonly #hasUserSteps: boolean;
   readonly #key: ConverterStage;
   readonly #value: ConverterStage;
@@ -153,7 +157,13 @@ export class Pipeline {
     const parts = [key, value, ...raw.headers.map(([, bytes]) => convert(this.#header, 'toConnect', topic, bytes))];
     return whenAll(parts, ([readyKey, readyValue, ...values]) => {
       const headers = values.map((header, index) => ({ key: raw.headers[index]?.[0] as string, ...header }));
-      return this.#decoded(raw, origin, readyKey as SchemaAndValue, readyValue as SchemaAndValue, headers);
+      const records = this.#decoded(raw, origin, readyKey as SchemaAndValue, readyValue as SchemaAndValue, headers);
+      try {
+        if (!this.knowsPlaceholders) records.forEach(refusePlaceholder);
+      } catch (error) {
+        throw new StageFailure(this.#value, error);
+      }
+      return records;
     });
   }
 

@@ -33,8 +33,8 @@ export function isUnprintable(error: Error): boolean {
 }
 
 /** Explains a failure at a selected row, which stays in the log whatever happens to its table. */
-export function unreadableTransaction({ config, connector }: Capture, failure: Failure): ConnectError {
-  const advance = `SELECT pg_replication_slot_advance('${config['slot.name']}', '${formatLsn(failure.lsn + 1)}')`;
+export function unreadableTransaction({ config, connector, slot }: Capture, failure: Failure): ConnectError {
+  const advance = `SELECT pg_replication_slot_advance('${slot}', '${formatLsn(failure.lsn + 1)}')`;
   return new ConnectError(
     `${problemOf(failure)} in the publication ${config['publication.name']}: to skip its transaction and copy all ` +
       `tables again, correct the row, and run \`${advance}\` and \`${repairCommand(connector)}\``,
@@ -55,7 +55,7 @@ export class Bypass {
     const { config } = capture;
     this.#capture = capture;
     this.#roster = roster;
-    this.#slot = [config['database.hostname'], config['database.port'], config['slot.name']].join();
+    this.#slot = [config['database.hostname'], config['database.port'], capture.slot].join();
   }
 
   /** The repeated failure that has ended an earlier task before it could be bypassed. */

@@ -4,12 +4,13 @@ import { ConnectError } from '../../api/errors.ts';
 import type { SourceRepairs } from '../../api/repairs.ts';
 import type { Warnings } from '../../api/warnings.ts';
 import { type Definition, readDefinitions } from './catalog.ts';
-import { connect } from './client.ts';
 import { readDefaults } from './defaults.ts';
 import { Names } from './names.ts';
 import { checkPooler } from './pooler.ts';
 import { checkServer, type History, readHistory } from './server.ts';
+import { Sessions } from './sessions.ts';
 import { type Config, loginOf, settings } from './settings.ts';
+import { slotNameOf } from './slot-name.ts';
 
 /** What the snapshot and the stream of one task share. */
 export interface Capture extends SourceContext<Config> {
@@ -18,6 +19,8 @@ export interface Capture extends SourceContext<Config> {
   /** Whether a session that reads the slot can overlook a table that is added to the publication. */
   readonly overlooksNewTables: boolean;
   readonly history: History;
+  /** The name of the replication slot. */
+  readonly slot: string;
   readonly names: Names;
   readonly repairs: SourceRepairs;
   readonly warnings: Warnings;
@@ -33,7 +36,7 @@ export interface Capture extends SourceContext<Config> {
   readonly heartbeatMs: number;
   /** Runs short queries on the session for the catalog, one caller at a time. */
   withCatalog<T>(work: (client: pg.Client) => Promise<T>): Promise<T>;
-  /** Opens a session without time limits, which ends with the task at the latest. */
+  /** Opens a session for long statements, which ends with the task at the latest. */
   connect(options?: { readonly replication: 'database' }): Promise<pg.Client>;
   isSelected: Names['isSelected'];
   /** Returns the current definition of a table, unless it has been dropped. */
@@ -44,48 +47,31 @@ export interface Capture extends SourceContext<Config> {
   warnOnce(message: string): void;
 }
 
-/** The slot is queried regularly, so this limit also detects a server that has disappeared without a reset. */
-const queryTimeoutMs = 60_000;
 const visibleMsMax = 10_000;
 const earlyBytesMax = 32 * 2 ** 20;
 const warningsMax = 10_000;
 /** The first minor releases whose decoder notices `ALTER PUBLICATION` despite a transaction that spans it. */
 const fixedMinors: Readonly<Record<number, number>> = { 13: 21, 14: 18, 15: 13, 16: 9, 17: 5 };
 
-/** Without `row_security`, a policy that hides rows is an error. A missing publication is only a warning. */
-const sessionSettings = 'SET row_security = off; SET jit = off; SET client_min_messages = warning';
-/** The older versions lack some of these settings. */
-const noTimeouts = `SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN
-  ('statement_timeout', 'lock_timeout', 'transaction_timeout', 'idle_in_transaction_session_timeout')`;
-
-export async function openCapture(context: SourceContext<Config>): Promise<Capture> {
+/** `fail` ends the task. */
+export async function openCapture(context: SourceContext<Config>, fail: (error: Error) => void): Promise<Capture> {
   const { config, signal, log, clock } = context;
   const pooled = await checkPooler(loginOf(config), signal);
   if (pooled !== undefined) log.warn({}, pooled);
-  const catalog = await connect(loginOf(config), signal, { query_timeout: queryTimeoutMs });
+  const sessions = new Sessions(context, fail);
+  const { withCatalog, connect } = sessions;
+  const catalog = await sessions.openCatalog();
   const release = Number((await catalog.query('SHOW server_version_num')).rows[0].server_version_num);
   const version = Math.floor(release / 10_000);
   if (version < 13) throw new ConnectError('change capture needs PostgreSQL 13 or later');
-  await catalog.query(sessionSettings);
-  const open: Capture['connect'] = async (options) => {
-    const client = await connect(loginOf(config), signal, options);
-    await client.query(`${sessionSettings}; ${noTimeouts}`);
-    return client;
-  };
   await checkServer(catalog, log);
-  const history = await readHistory(await open({ replication: 'database' }));
+  const history = await readHistory(await connect({ replication: 'database' }));
   const names = new Names(context, history.system);
   const overlooksNewTables = release % 10_000 < (fixedMinors[version] ?? 0);
   if (overlooksNewTables)
     log.warn({}, 'this minor release of PostgreSQL can omit the changes of a newly published table until its snapshot');
   const warnings = new Set<string>();
   let last = { xid: null as number | null, isVisible: true };
-  let turn: Promise<unknown> = Promise.resolve();
-  const withCatalog: Capture['withCatalog'] = (work) => {
-    const result = turn.then(() => work(catalog));
-    turn = result.catch(() => {});
-    return result;
-  };
   return {
     ...context,
     repairs: context.repairs as SourceRepairs,
@@ -93,6 +79,7 @@ export async function openCapture(context: SourceContext<Config>): Promise<Captu
     version,
     overlooksNewTables,
     history,
+    slot: await slotNameOf(context, catalog),
     names,
     isSurveyDue: false,
     hasInvalidNames: false,
@@ -101,7 +88,7 @@ export async function openCapture(context: SourceContext<Config>): Promise<Captu
     moneyScale: (await readDefaults(catalog)).moneyScale,
     heartbeatMs: config['heartbeat.interval.ms'] || settings['heartbeat.interval.ms'].default,
     withCatalog,
-    connect: open,
+    connect,
     isSelected: (table) => names.isSelected(table),
     definitionOf: async (id) =>
       (await withCatalog((client) => readDefinitions(client, [id], config['publication.name'])))[0],

@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import type pg from 'pg';
 import { ConnectError, RetriableError } from '../../api/errors.ts';
@@ -76,7 +77,11 @@ export async function connect(
   client.on('error', () => {}).once('end', () => signal.removeEventListener('abort', destroy));
   try {
     await client.connect();
-    if (settings.length > 0) await client.query(settings.map((setting) => `SET ${setting}`).join('; '));
+    const socket = client.connection.stream as Socket;
+    // `end` waits until the server has closed its side.
+    socket.once('finish', () => socket.setTimeout(connectTimeoutMs, destroy));
+    const query = { text: settings.map((setting) => `SET ${setting}`).join('; '), query_timeout: connectTimeoutMs };
+    if (settings.length > 0) await client.query(query);
     return client;
   } catch (cause) {
     destroy();

@@ -7,8 +7,8 @@ import type { Capture } from './capture.ts';
 export class GapError extends ConnectError {
   readonly warning: Warning;
 
-  constructor({ config, connector }: Capture, problem: string, { mustDropSlot = false } = {}) {
-    const statements = mustDropSlot ? [`SELECT pg_drop_replication_slot('${config['slot.name']}')`] : [];
+  constructor({ slot, connector }: Capture, problem: string, { mustDropSlot = false } = {}) {
+    const statements = mustDropSlot ? [`SELECT pg_drop_replication_slot('${slot}')`] : [];
     const commands = [...statements, repairCommand(connector)].map((text) => `\`${text}\``);
     super(`${problem}: to copy all tables again from this server, run ${commands.join(' and ')}`);
     this.warning = {

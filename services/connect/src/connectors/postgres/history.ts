@@ -97,7 +97,7 @@ async function hasSameCommits(capture: Capture, slot: Slot, last: LastCommit, ls
   const client = await capture.connect();
   const commits = async (hasCatchAll: boolean): Promise<LastCommit[]> => {
     const names = publicationNames(capture, hasCompanion, hasCatchAll);
-    return (await client.query(sql, [capture.config['slot.name'], formatLsn(endLsn), names, last.lsn, endLsn])).rows;
+    return (await client.query(sql, [capture.slot, formatLsn(endLsn), names, last.lsn, endLsn])).rows;
   };
   const trust = (reason: string): true => {
     capture.log.warn({}, `cannot check whether the restarted server was restored from older files: ${reason}`);

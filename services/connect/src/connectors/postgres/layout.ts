@@ -86,12 +86,12 @@ export function whyOutdated(
 }
 
 /** Returns why writes may have had no events for a while, although the table looks as it did. */
-export function whyUnobserved(old: Layout, next: Layout, mayHaveBeenUnlogged: boolean): string | undefined {
+export function whyUnobserved(old: Layout, next: Layout, mayHideWrites: boolean): string | undefined {
   const [link] = Object.entries(old.links ?? {}).find(([name, xid]) => (next.links?.[name] ?? xid) !== xid) ?? [];
   if (link?.startsWith('partition')) return 'a partition was detached and attached again';
   if (link !== undefined) return 'its publication has changed';
-  if (!mayHaveBeenUnlogged || !isRewritten(old, next)) return undefined;
-  return 'it was rewritten, either by SET UNLOGGED or harmlessly by VACUUM FULL or CLUSTER';
+  if (!mayHideWrites || !isRewritten(old, next)) return undefined;
+  return 'it was rewritten, by SET UNLOGGED or TRUNCATE, or harmlessly by VACUUM FULL or CLUSTER';
 }
 
 /** The offsets of 0.4.0 do not show whether a partition has been detached since they were stored. */

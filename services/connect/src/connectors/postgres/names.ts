@@ -234,7 +234,7 @@ export class Names {
     let past = this.#tables.get(id);
     if (past === undefined) {
       const offset = this.#context.offsets.get(this.#partition(id));
-      past = { ...noPast, ...(offset?.__system === this.#system && JSON.parse(String(offset.__names))) };
+      past = offset?.__system === this.#system ? (JSON.parse(String(offset.__names)) as Past) : noPast;
       this.#tables.set(id, past);
     }
     return past;

@@ -13,7 +13,8 @@ export interface Publication {
   readonly hasAllTables: boolean;
   readonly isViaRoot: boolean;
   readonly hasUpdates: boolean;
-  readonly isComplete: boolean;
+  /** The operations that it leaves out. */
+  readonly omitted: readonly ('c' | 'u' | 'd' | 't')[];
   /** Whether the publication of `insertsOf` exists too. */
   readonly hasCompanion: boolean;
   /** Whether a connector has created it as a list of tables. */
@@ -43,7 +44,8 @@ export async function queryPublication(client: pg.Client, config: Config): Promi
   const { 'publication.name': name, 'publication.autocreate.mode': mode } = config;
   const sql = `
     SELECT oid AS id, puballtables AS "hasAllTables", pubviaroot AS "isViaRoot", pubupdate OR pubdelete AS "hasUpdates",
-      pubinsert AND pubupdate AND pubdelete AS "isComplete",
+      ARRAY(SELECT op FROM (VALUES ('c', pubinsert), ('u', pubupdate), ('d', pubdelete), ('t', pubtruncate)) o(op, has)
+        WHERE NOT has) AS omitted,
       "isOwn", pg_has_role(pubowner, 'USAGE') AS "mayAlter",
       CASE WHEN NOT ($5 AND "isOwn" AND ${toleratesCatchAll}) THEN 'unwanted'
         WHEN EXISTS (SELECT FROM pg_publication WHERE pubname = $4 AND puballtables AND pubviaroot = b.pubviaroot)
@@ -104,17 +106,19 @@ export async function createPublication(capture: Capture, tables: readonly Catal
   const isViaRoot = config['publish.via.partition.root'] || wanted.some(isNamedAlone);
   // Such a publication also takes in later tables without a key, but only it has the first updates of a new table.
   const isExplicit = 'publication.autocreate.mode' in capture.properties;
-  const wantsAll = mode === 'all_tables' && (isExplicit || !hasTableFilter(config)) && !config['auto.repair'];
+  const wantsAll = mode === 'all_tables' && (isExplicit || !hasTableFilter(config));
   const harm = wantsAll ? harmOf(tables, tables) : undefined;
   const root = `publish_via_partition_root = ${isViaRoot}`;
   // The second publication must be older than the slot, so it cannot be created when a later table needs it.
   const [main, inserts] = [name, insertsOf(name)].map(quoteName);
-  const sql =
-    wantsAll && harm === undefined
-      ? `CREATE PUBLICATION ${main} FOR ALL TABLES WITH (${root})`
-      : `CREATE PUBLICATION ${main} WITH (${root}); COMMENT ON PUBLICATION ${main} IS ${quoteText(ownComment)}; ` +
-        `DROP PUBLICATION IF EXISTS ${inserts}; CREATE PUBLICATION ${inserts} WITH (publish = 'insert, truncate', ${root})`;
-  const failure = await attempt(capture, sql);
+  const forAll = `CREATE PUBLICATION ${main} FOR ALL TABLES WITH (${root})`;
+  // Only a superuser may do that.
+  if (wantsAll && harm === undefined && (await attempt(capture, forAll)) === undefined) return;
+  const failure = await attempt(
+    capture,
+    `CREATE PUBLICATION ${main} WITH (${root}); COMMENT ON PUBLICATION ${main} IS ${quoteText(ownComment)}; ` +
+      `DROP PUBLICATION IF EXISTS ${inserts}; CREATE PUBLICATION ${inserts} WITH (publish = 'insert, truncate', ${root})`,
+  );
   if (failure !== undefined) throw new ConnectError(failure);
   if (harm) log.warn({}, `the publication ${name} has only the selected tables, because with all tables ${harm}`);
 }

@@ -2,7 +2,9 @@
 import type { SourceItem } from '../../api/connector.ts';
 import type { Capture } from './capture.ts';
 import type { Roster } from './roster.ts';
-import type { TableState } from './table-state.ts';
+import { skips } from './settings.ts';
+import type { CapturedTable } from './table.ts';
+import { strongest } from './table-state.ts';
 
 /** Turns the requests of operators into states. The repair of a table that is gone has no rows. */
 export async function obeyRequests({ repairs, warnings }: Capture, roster: Roster): Promise<void> {
@@ -18,14 +20,35 @@ export async function obeyRequests({ repairs, warnings }: Capture, roster: Roste
   }
 }
 
+/** Repairs the topics whose events the worker has found to be out of order. */
+export async function* repairDisorder({ repairs, warnings }: Capture, roster: Roster): AsyncGenerator<SourceItem[]> {
+  for (const { id, isDismissed } of (await warnings.list()) as readonly { id: string; isDismissed?: boolean }[]) {
+    const [, topic] = /^(?:late|moved):(.*)/.exec(id) ?? [];
+    const states = roster.states.filter(({ route }) => route === topic);
+    if (isDismissed || states.length === 0) continue;
+    for (const state of states) state.invalidate('its events may be out of order');
+    yield roster.drain([]);
+    await repairs.accept([]);
+    await warnings.clear(id);
+  }
+}
+
 /** Announces a repair at the position of a snapshot, just before the first row of the table. */
-export async function* beginRepair(capture: Capture, roster: Roster, first: TableState): AsyncGenerator<SourceItem[]> {
-  const states = roster.writersOf(first.memory.topic);
+export async function* beginRepair(
+  capture: Capture,
+  roster: Roster,
+  table: CapturedTable,
+): AsyncGenerator<SourceItem[]> {
+  const { topic } = table.state.memory;
+  const states = roster.writersOf(topic);
+  const cause = strongest(states.filter(({ isInRepair }) => isInRepair).map(({ memory }) => memory.cause));
   // The offsets of tables are not stored atomically, and a crash must not let the repair end without one of them.
-  for (const state of states) state.requestRepair();
+  for (const state of states) state.requestRepair(cause);
   yield roster.drain([]);
   const tables = states.map(({ name }) => name);
-  const repair = await capture.repairs.begin(first.memory.topic, tables);
+  // Copies are meant to keep deleted rows if deletes are skipped.
+  const isArchive = cause !== undefined && table.hasKey && skips(capture.config, 'd');
+  const repair = isArchive ? undefined : await capture.repairs.begin(topic, tables, false, cause);
   for (const state of states) state.beginRepair(repair);
   yield roster.drain([]);
 }

@@ -114,7 +114,7 @@ export class Roster {
     const { layout, lsn: since } = state.memory;
     if (layout && lsn >= since) state.remember({ layout: disturbedBy(this.#capture, relation, layout) });
     // A sink may be waiting for the repair that the new columns need.
-    if (state.memory.layout?.disturbed.length && this.#capture.config['auto.repair']) this.#capture.isSurveyDue = true;
+    if (state.memory.layout?.disturbed.length) this.#capture.isSurveyDue = true;
     state.noteColumns(relation.columns);
     return state;
   }
@@ -140,8 +140,6 @@ export class Roster {
       if (table && this.#capture.isSelected(table) && isCaught(table, survey.publication)) continue;
       this.#remove(state, survey);
     }
-    const differs = ({ snapshot, repair }: TableState): boolean => snapshot === 'outdated' || repair === 'needed';
-    this.#capture.gauge('outdated_tables', this.states.filter(differs).length);
     this.#capture.gauge('snapshot_pending_tables', this.states.filter(({ isPending }) => isPending).length);
   }
 
@@ -205,15 +203,11 @@ export class Roster {
 
   /** Starts what a change of the settings or of the replica identity has made possible. */
   #resume(state: TableState, { columns }: SurveyedTable): void {
-    const { config } = this.#capture;
-    const { repair } = state;
-    const { untraced } = state.memory;
-    const isOutdated = state.snapshot === 'outdated';
-    if ((config['auto.repair'] && (isOutdated || repair === 'needed')) || (repair === 'due' && !state.isPending))
-      state.requestRepair();
-    else if (isOutdated && config['snapshot.on.schema.change']) state.requestSnapshot();
-    if (untraced && columns.every(({ name, isTraced }) => isTraced || !untraced.includes(name))) {
-      state.remember({ untraced: undefined });
+    const { untraced, keySetting, cause } = state.memory;
+    if (state.repair === 'due' && !state.isPending) state.requestRepair(cause);
+    const isTraced = columns.every(({ name, isTraced }) => isTraced || !untraced?.includes(name));
+    if (untraced && (isTraced || keySetting !== this.#capture.config['message.key.columns'])) {
+      state.remember({ untraced: undefined, keySetting: undefined });
       state.invalidate('updates may have changed keys while the replica identity lacked them');
     }
   }
@@ -234,7 +228,7 @@ export class Roster {
     const altered = hasNewRows
       ? 'a partition was attached'
       : whyOutdated(old, layout, table.definition, hasUnknownPast);
-    const unobserved = whyUnobserved(old, layout, table.canBeUnlogged && !isTruncated && altered === undefined);
+    const unobserved = whyUnobserved(old, layout, table.mayHideWrites && !isTruncated && altered === undefined);
     const outdated = altered ?? unobserved;
     const remains = whyRowsRemain(old, layout, isTruncated) ?? unobserved ?? whyUncertain(old, table.definition);
     if (outdated !== undefined) state.outdate(outdated);

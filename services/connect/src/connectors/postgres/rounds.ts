@@ -2,9 +2,9 @@ import type { SourceItem } from '../../api/connector.ts';
 import type { Warning } from '../../api/warnings.ts';
 import type { Capture } from './capture.ts';
 import { isRefusal } from './client.ts';
-import { refuseExcludedPartitions } from './coverage.ts';
+import { refuseExcludedPartitions, refuseLosses, refuseUntracedKeys } from './coverage.ts';
 import { extendPublication, yieldToTimescale } from './publication.ts';
-import { endRepairs } from './repair.ts';
+import { endRepairs, repairDisorder } from './repair.ts';
 import type { Roster } from './roster.ts';
 import { openSnapshot, type Snapshot } from './snapshot.ts';
 import { Status } from './status.ts';
@@ -77,8 +77,11 @@ export class Rounds {
     // The backlog comes first, because it can have the first inserts of a table.
     const warnings = [...this.#unpublished, ...(await yieldToTimescale(this.#capture, survey.publication))];
     this.#roster.reconcile(survey);
+    yield* repairDisorder(this.#capture, this.#roster);
     await this.#status.update(survey, warnings);
     yield* this.#store();
+    refuseLosses(this.#capture, survey);
+    refuseUntracedKeys(this.#roster.states, survey);
     const hasProgress = yield* this.#writeSnapshot();
     await endRepairs(this.#capture, this.#roster);
     yield* this.#store();

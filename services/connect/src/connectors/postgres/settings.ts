@@ -47,6 +47,12 @@ export const settings = {
   'database.sslcert': { type: 'string', doc: 'A PEM file with the certificate of the client.' },
   'database.sslkey': { type: 'string', doc: 'A PEM file with the private key of the client.' },
   'database.sslpassword': { type: 'string', isSecret: true, doc: 'The password of that key.' },
+  'database.query.timeout.ms': {
+    type: 'int',
+    default: 60_000,
+    min: 1_000,
+    doc: 'How long the server may be silent before the task reconnects. A snapshot or the stream waits on while the server works for it.',
+  },
   'topic.prefix': {
     type: 'string',
     required: true,
@@ -56,8 +62,7 @@ export const settings = {
   'plugin.name': { type: 'string', default: 'pgoutput', oneOf: ['pgoutput'], doc: 'The logical decoding plugin.' },
   'slot.name': {
     type: 'string',
-    default: 'debezium',
-    doc: 'The replication slot. Each connector of a server needs its own.',
+    doc: 'The replication slot. By default, a connector keeps the slot of its offset, or derives one from `topic.prefix`.',
     refuse: (text: string) => (/^[a-z\d_]{1,63}$/.test(text) ? undefined : "use 1 to 63 of a-z, 0-9 and '_'"),
   },
   'slot.failover': {
@@ -76,7 +81,7 @@ export const settings = {
     type: 'string',
     default: 'all_tables',
     oneOf: ['all_tables', 'filtered', 'disabled'],
-    doc: 'How a missing publication is created. It lists the selected tables with `auto.repair`, and by default also with a filter. `all_tables` then adds one for the inserts of all tables.',
+    doc: 'How a missing publication is created. With a filter, it lists the selected tables by default. `all_tables` then adds one for the inserts of all tables.',
   },
   'publish.via.partition.root': {
     type: 'boolean',
@@ -104,16 +109,6 @@ export const settings = {
     oneOf: ['initial', 'initial_only', 'when_needed', 'always', 'no_data', 'never'],
     anyCase: true,
     doc: 'When the existing rows are read. `never` is the same as `no_data`.',
-  },
-  'auto.repair': {
-    type: 'boolean',
-    default: false,
-    doc: 'Whether a table is repaired after DDL or a `TRUNCATE` without events. Sinks then delete the rows that it lacks.',
-  },
-  'snapshot.on.schema.change': {
-    type: 'boolean',
-    default: false,
-    doc: 'Whether a table is read again after DDL that changes its rows without events. This deletes no rows of copies.',
   },
   'incremental.snapshot.part.ms': {
     type: 'int',
@@ -162,9 +157,8 @@ export const settings = {
   },
   'interval.handling.mode': {
     type: 'string',
-    default: 'numeric',
     oneOf: ['numeric', 'string'],
-    doc: 'Whether an `interval` is an approximate number of microseconds or ISO 8601 text.',
+    doc: 'Whether an `interval` is microseconds or ISO 8601 text. The default is text, unless `lossy.conversions` is `allow`.',
   },
   'binary.handling.mode': {
     type: 'string',
@@ -180,7 +174,7 @@ export const settings = {
   },
   'unavailable.value.reread': {
     type: 'string',
-    default: 'needed',
+    default: 'always',
     oneOf: ['needed', 'always', 'never'],
     doc: 'When such a value is read from the table. It is needed after a change of the key, and before a snapshot.',
   },
@@ -202,13 +196,16 @@ export type Config = PluginConfig<typeof settings>;
 
 export const takesSnapshots = ({ 'snapshot.mode': mode }: Config): boolean => mode !== 'no_data' && mode !== 'never';
 
+export const skips = (config: Config, ...operations: readonly ('c' | 'u' | 'd' | 't')[]): boolean =>
+  operations.every((operation) => config['skipped.operations'].includes(operation));
+
 export const hasTableFilter = (config: Config): boolean =>
   (['schema', 'table'] as const).some(
     (kind) => config[`${kind}.include.list`].length > 0 || config[`${kind}.exclude.list`].length > 0,
   );
 
 export const unsupported: Readonly<Record<string, string>> = {
-  'column.mask.': 'use column.exclude.list, or format=row with the MaskField transform',
+  'column.mask.': 'use column.exclude.list or the MaskField transform',
   'column.truncate.': 'use a transform',
   'snapshot.select.statement.overrides': 'give the publication a row filter',
   'snapshot.include.collection.list': 'a snapshot reads all captured tables',
@@ -217,7 +214,7 @@ export const unsupported: Readonly<Record<string, string>> = {
   'topic.naming.strategy': 'use the RegexRouter transform',
   'topic.delimiter': 'use the RegexRouter transform',
   converters: 'use a transform',
-  'post.processors': 'use unavailable.value.reread=always to receive unchanged large values',
+  'post.processors': 'the connector reads unchanged large values itself',
   ...Object.fromEntries(
     ['schema', 'table', 'column'].flatMap((kind) => [
       [`${kind}.whitelist`, `use ${kind}.include.list`],

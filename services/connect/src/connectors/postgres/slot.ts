@@ -17,13 +17,13 @@ export interface Slot {
 const releaseMsMax = 10_000;
 const firstWarningBytes = 2 ** 30;
 
-async function readSlot({ withCatalog, config }: Capture): Promise<Slot | undefined> {
+async function readSlot({ withCatalog, slot }: Capture): Promise<Slot | undefined> {
   const sql = `
     SELECT (confirmed_flush_lsn - '0/0')::float8 AS "confirmedLsn", (lsn - '0/0')::float8 AS "serverLsn",
       (lsn - restart_lsn)::float8 AS "retainedBytes", wal_status = 'lost' AS "isLost", active_pid AS pid,
       plugin = 'pgoutput' AND database = current_database() AS "isCompatible"
     FROM pg_replication_slots, pg_current_wal_insert_lsn() lsn WHERE slot_name = $1`;
-  return (await withCatalog((client) => client.query<Slot>(sql, [config['slot.name']]))).rows[0];
+  return (await withCatalog((client) => client.query<Slot>(sql, [slot]))).rows[0];
 }
 
 /** Returns the slot if it exists. The server releases a slot shortly after its previous reader has disconnected. */
@@ -33,7 +33,7 @@ export async function idleSlot(capture: Capture): Promise<Slot | undefined> {
     const slot = await readSlot(capture);
     if (slot === undefined || (slot.isCompatible && slot.pid === null)) return slot;
     if (slot.isCompatible && clock.monotonicMs() < deadline) continue;
-    const problem = `the replication slot ${capture.config['slot.name']} is used by`;
+    const problem = `the replication slot ${capture.slot} is used by`;
     if (!slot.isCompatible)
       throw new ConnectError(`${problem} another database or plugin: give each connector its own slot.name`);
     throw new ConnectError(
@@ -44,9 +44,26 @@ export async function idleSlot(capture: Capture): Promise<Slot | undefined> {
   }
 }
 
+/** The server does not know who owns a slot, so the workers keep that. */
+const resourceOf = ({ history, slot }: Capture): string => `slot ${history.system} ${slot}`;
+
+/** A connector without an offset would advance the slot past the changes that its owner has not read. */
+export async function refuseForeignSlot(capture: Capture): Promise<void> {
+  const [owner] = (await capture.repairs.otherOwners?.(resourceOf(capture), false)) ?? [];
+  if (owner === undefined) return;
+  throw new ConnectError(
+    `the replication slot ${capture.slot} belongs to the connector ${owner}: remove or change slot.name, ` +
+      `or, if that connector is gone, run SELECT pg_drop_replication_slot('${capture.slot}')`,
+  );
+}
+
+export async function claimSlot(capture: Capture): Promise<void> {
+  await capture.repairs.otherOwners?.(resourceOf(capture), true);
+}
+
 /** Creates the slot unless it is usable, and returns its position. */
 export async function ensureSlot(capture: Capture, slot: Slot | undefined): Promise<number> {
-  const name = capture.config['slot.name'];
+  const name = capture.slot;
   const failsOver = capture.config['slot.failover'] && capture.version >= 17;
   let lsn = slot?.isLost ? undefined : slot?.confirmedLsn;
   if (lsn !== undefined && !failsOver) return lsn;
@@ -64,7 +81,7 @@ export async function ensureSlot(capture: Capture, slot: Slot | undefined): Prom
 
 /** Returns why the slot cannot deliver all changes after the stored position, or undefined if it can. */
 export async function gapAfter(capture: Capture, slot: Slot | undefined, lsn: number): Promise<string | undefined> {
-  const name = `the replication slot ${capture.config['slot.name']}`;
+  const name = `the replication slot ${capture.slot}`;
   if (slot === undefined) return `${name} does not exist`;
   if (slot.isLost) return `the server has invalidated ${name}`;
   if (slot.confirmedLsn > lsn) return `${name} was recreated or advanced to ${formatLsn(slot.confirmedLsn)}`;
@@ -80,7 +97,7 @@ export async function watchSlot(capture: Capture): Promise<never> {
     const bytes = (await readSlot(capture))?.retainedBytes ?? 0;
     capture.gauge('slot_retained_bytes', bytes);
     if (bytes >= warningBytes) {
-      capture.log.warn({ slot: capture.config['slot.name'], bytes }, 'the replication slot retains much log');
+      capture.log.warn({ slot: capture.slot, bytes }, 'the replication slot retains much log');
       warningBytes = 2 * bytes;
     } else if (bytes < firstWarningBytes) warningBytes = firstWarningBytes;
   }

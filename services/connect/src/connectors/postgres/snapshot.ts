@@ -174,11 +174,12 @@ export class Snapshot {
 
   async *#begin(state: TableState, scan: TableScan, origin: Origin): AsyncGenerator<SourceItem[], CapturedTable> {
     const table = await this.#describe(state, scan.surveyed);
-    const replacesRows = !table.hasKey && this.#mustReplaceRows(state);
-    if (state.repair === 'due' || replacesRows) {
+    const replacesRows = !table.hasKey && this.#roster.writersOf(state.memory.topic).length === 1;
+    if (replacesRows && (state.isInRepair || (await this.#repeatsEvents(table)))) state.requestRepair('rows');
+    if (state.repair === 'due') {
       this.#release(origin);
       yield this.#items.splice(0);
-      yield* beginRepair(this.#capture, this.#roster, state);
+      yield* beginRepair(this.#capture, this.#roster, table);
     }
     const mayRestart = (table.hasKey || replacesRows) && state.abandonedScans < interruptionsMax.keyless;
     this.#sessions.isPinned = this.#isAlone || (scan.order.length === 0 && !mayRestart);
@@ -209,9 +210,10 @@ export class Snapshot {
   }
 
   /** Without a key, a sink cannot tell the rows of a snapshot from those that it has already received. */
-  #mustReplaceRows({ memory, isInRepair }: TableState): boolean {
-    const isAllowed = this.#capture.config['auto.repair'] || isInRepair;
-    return isAllowed && this.#roster.writersOf(memory.topic).length === 1;
+  async #repeatsEvents(table: CapturedTable): Promise<boolean> {
+    const { snapshot, earlyRows, streamedRows, route } = table.state;
+    if (snapshot === 'new' && earlyRows?.fits(table)) return false;
+    return streamedRows !== 0 || this.#capture.repairs.hasRecords(route);
   }
 
   #release(origin: Origin): void {

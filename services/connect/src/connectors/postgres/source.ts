@@ -3,6 +3,7 @@ import { ConnectError, RetriableError } from '../../api/errors.ts';
 import type { SourceFields } from '../../api/record.ts';
 import type { Warning } from '../../api/warnings.ts';
 import { type Capture, openCapture } from './capture.ts';
+import { refuseLosses } from './coverage.ts';
 import { GapError } from './gap.ts';
 import { historyText, lastCommitOf, whyDiverged } from './history.ts';
 import { formatLsn } from './pgoutput.ts';
@@ -12,7 +13,8 @@ import { Roster } from './roster.ts';
 import { Rounds } from './rounds.ts';
 import { isOffsetOfEarlierRelease, type Predecessor } from './schema-format.ts';
 import { settings, unsupported } from './settings.ts';
-import { ensureSlot, gapAfter, idleSlot, watchSlot } from './slot.ts';
+import { claimSlot, ensureSlot, gapAfter, idleSlot, refuseForeignSlot, watchSlot } from './slot.ts';
+import { slotStem } from './slot-name.ts';
 import { ChangeStream, type Position, partitionOf } from './stream.ts';
 import { type Survey, takeSurvey } from './survey.ts';
 import { requestWaitMs, watchRequests } from './table-requests.ts';
@@ -23,15 +25,16 @@ export const PostgresSource: SourceConnector<typeof settings> = source({
   unsupported,
   repairsTables: true,
   supportsExactlyOnce: (config) => config['snapshot.mode'] !== 'always',
-  leftBehind: ({ 'slot.name': slot, 'snapshot.mode': mode }) =>
-    mode === 'initial_only'
-      ? undefined
-      : `the replication slot ${slot} retains PostgreSQL's log until you run SELECT pg_drop_replication_slot('${slot}')`,
+  leftBehind: ({ 'slot.name': slot, 'snapshot.mode': mode, 'topic.prefix': prefix }) => {
+    if (mode === 'initial_only') return undefined;
+    const name = slot ?? `${slotStem(prefix)}… (or debezium, if the connector is older than 0.10.0)`;
+    return `the replication slot ${name} retains PostgreSQL's log until you run SELECT pg_drop_replication_slot('${slot ?? 'NAME'}')`;
+  },
   async *read(context) {
     const end = new AbortController();
     const signal = AbortSignal.any([context.signal, end.signal]);
     try {
-      const capture = await openCapture({ ...context, signal });
+      const capture = await openCapture({ ...context, signal }, (error) => end.abort(error));
       Promise.all([watchSlot(capture), watchRequests(capture)]).catch((cause: Error) =>
         end.abort(new RetriableError(`PostgreSQL does not answer: ${cause.message}`, { cause })),
       );
@@ -125,9 +128,10 @@ interface Prepared {
 }
 
 async function prepare(capture: Capture, stored: Position | undefined, found: Survey): Promise<Prepared> {
-  const { 'slot.name': name, 'snapshot.mode': mode } = capture.config;
+  const { slot: name, history } = capture;
+  const mode = capture.config['snapshot.mode'];
   const slot = await idleSlot(capture);
-  const { history } = capture;
+  if (slot && capture.offsets.get(partitionOf(capture)) === undefined) await refuseForeignSlot(capture);
   const offset = capture.offsets.get(partitionOf(capture)) ?? {};
   const gap =
     stored &&
@@ -157,6 +161,7 @@ async function prepare(capture: Capture, stored: Position | undefined, found: Su
   if (!hasPublication) await createPublication(capture, found.all);
   await ensureCatchAll(capture);
   const unpublished = await publishTables(capture, stored === undefined);
+  await claimSlot(capture);
   const lsn = await ensureSlot(capture, slot);
   return { position: stored && !gap ? stored : { lsn, changes: 0 }, history: historyText(history), gap, unpublished };
 }
@@ -165,9 +170,11 @@ async function prepare(capture: Capture, stored: Position | undefined, found: Su
 async function publishTables(capture: Capture, isFirstRun: boolean): Promise<Warning[]> {
   const { clock } = capture;
   for (const deadlineMs = clock.monotonicMs() + requestWaitMs; ; ) {
-    const { all } = await takeSurvey(capture);
-    const { hasChanged, hasRequests, warnings } = await extendPublication(capture, all);
+    const survey = await takeSurvey(capture);
+    const { hasChanged, hasRequests, warnings } = await extendPublication(capture, survey.all);
     if (hasChanged) continue;
+    // A connector that cannot work must not leave a slot that retains the log.
+    if (isFirstRun) refuseLosses(capture, survey);
     // A table that is added later must not stop the changes of the others.
     if (isFirstRun && !hasRequests && warnings[0]) throw new ConnectError(warnings[0].message);
     if (!hasRequests || clock.monotonicMs() >= deadlineMs) return warnings;

@@ -2,7 +2,7 @@ import { repairCommand } from '../../api/repairs.ts';
 import type { Warning } from '../../api/warnings.ts';
 import type { Capture } from './capture.ts';
 import { isRefusal, quoteName } from './client.ts';
-import { coverageWarnings, fullIdentity, manual, quotedName, sql } from './coverage.ts';
+import { coverageWarnings, manual, quotedName, sql } from './coverage.ts';
 import type { Roster } from './roster.ts';
 import type { Survey } from './survey.ts';
 import type { TableState } from './table-state.ts';
@@ -32,7 +32,7 @@ export class Status {
       ...further,
       ...coverageWarnings(capture, survey),
       ...failoverWarnings(capture, survey),
-      ...states.flatMap((state) => [...tableWarnings(capture, state, survey)]),
+      ...states.flatMap((state) => [...tableWarnings(capture, state)]),
       ...departures.splice(0).map((table) => departureWarning(capture, table)),
     ];
     for (const state of latecomers.splice(0))
@@ -52,21 +52,9 @@ export class Status {
   }
 }
 
-function* tableWarnings({ config }: Capture, state: TableState, { all }: Survey): Generator<Warning> {
-  const { name, memory, surveyed } = state;
-  const problems = [
-    state.snapshot === 'outdated' &&
-      `rows of ${name} may differ from their last events, because ${memory.outdatedBy ?? 'the table was altered'}`,
-    memory.staleBy && `copies of ${name} may keep rows that it no longer has, because ${memory.staleBy}`,
-  ].filter(Boolean);
-  if (problems.length > 0) yield { id: `rows:${name}`, message: problems.join('; '), repair: [name] };
+function* tableWarnings({ config }: Capture, state: TableState): Generator<Warning> {
+  const { name, surveyed } = state;
   if (state.isInRepair) yield { id: `repairing:${name}`, message: `${name} is being copied again` };
-  if (memory.untraced) {
-    const parts = all.filter(({ id, ancestors }) => [id, ...ancestors].includes(memory.id));
-    const cause = `its replica identity lacks the key column ${memory.untraced.join(', ')}`;
-    const message = `copies of ${name} keep the old row when an update changes the key, because ${cause}`;
-    yield { id: `key:${name}`, message, steps: parts.map(fullIdentity), repair: [name] };
-  }
   if (surveyed && state.isPending && !state.isReadable)
     yield {
       id: `privilege:${name}`,
@@ -97,8 +85,8 @@ function earlyWarning({ connector, config }: Capture, { name, memory }: TableSta
     message:
       `${name} was written before it joined the publication ${config['publication.name']}, so its topic may lack ` +
       `the first ${changes}. To avoid this, publish a table in the transaction that creates it, or use a publication ` +
-      'FOR ALL TABLES. With publication.autocreate.mode=all_tables and without auto.repair, a new publication is ' +
-      'of that kind if all tables have keys',
+      "FOR ALL TABLES. With publication.autocreate.mode=all_tables, a superuser's new publication is of that kind " +
+      'if all tables have keys',
     steps: [{ kind: 'command', text: repairCommand(connector, ['--dismiss', id]) }],
   };
 }

@@ -244,6 +244,7 @@ export class ChangeStream {
       ...(hasCatchAll && { __all_changes: changes }),
       __epoch: this.#roster.epoch,
       __history: this.#start.history,
+      __slot: this.#capture.slot,
       ...commitFields(this.#lastCommit),
       ...(this.#inherits && { __inherits: true }),
     };
@@ -273,7 +274,7 @@ export class ChangeStream {
     const current = state && (await capture.definitionOf(id));
     const table = state ? await describeTable(capture, state, { relation, xid, current }) : null;
     this.#tables.set(id, table);
-    if (table?.hasKey === false && capture.config['auto.repair'] && this.#position.lsn < this.#start.repeatsUntilLsn)
+    if (table?.isOrderedWithoutKey && this.#position.lsn < this.#start.repeatsUntilLsn)
       table.state.invalidate('it has no key, and the restart may repeat its events');
   }
 
@@ -324,7 +325,7 @@ export class ChangeStream {
 
   async *#receive(): AsyncGenerator<Message[], never> {
     const capture = this.#capture;
-    const { config, clock } = capture;
+    const { clock } = capture;
     await idleSlot(capture);
     const client = await capture.connect({ replication: 'database' });
     this.#client = client;
@@ -352,7 +353,7 @@ export class ChangeStream {
     const names = await this.#choosePublications();
     const options = `proto_version '1', publication_names ${quoteText(names)}`;
     this.#sessionLsn = this.#position.lsn;
-    const from = `${quoteName(config['slot.name'])} LOGICAL ${formatLsn(this.#sessionLsn)}`;
+    const from = `${quoteName(capture.slot)} LOGICAL ${formatLsn(this.#sessionLsn)}`;
     try {
       yield* copyOut(client, `START_REPLICATION SLOT ${from} (${options})`, decode);
     } catch (error) {

@@ -21,8 +21,8 @@ export interface SurveyedTable {
   readonly order: readonly CatalogColumn[];
   /** The publication's condition for rows, as SQL. */
   readonly filter: string;
-  /** PostgreSQL refuses `SET UNLOGGED` only for a table that a publication lists by its own name. */
-  readonly canBeUnlogged: boolean;
+  /** Whether a new file can stem from an unpublished truncate, or from `SET UNLOGGED`, which a listed table refuses. */
+  readonly mayHideWrites: boolean;
   readonly isListedLate: boolean;
 }
 
@@ -71,7 +71,7 @@ function readSurvey(capture: Capture, lockTimeoutMs: number): Promise<Survey> {
       const captured = (await readDefinitions(client, ids, publication)).map((definition): SurveyedTable => {
         const { published, isListed, isListedForInserts, isListedLate } = selected.get(definition.id) as CatalogTable;
         const { attnames, rowfilter } = published ?? {};
-        const canBeUnlogged = !isListed && !isListedForInserts;
+        const mayHideWrites = (!isListed && !isListedForInserts) || found?.omitted.includes('t') === true;
         // Before version 18, the list can have generated columns although they are never sent.
         const isSent = ({ name, isGenerated }: CatalogColumn): boolean =>
           (attnames?.includes(name) ?? !isGenerated) && (capture.version >= 18 || !isGenerated);
@@ -83,7 +83,7 @@ function readSurvey(capture: Capture, lockTimeoutMs: number): Promise<Survey> {
           columns,
           order: indexed(definition, 'orderIndex', visible),
           filter: rowfilter ?? 'true',
-          canBeUnlogged,
+          mayHideWrites,
           isListedLate,
         };
       });

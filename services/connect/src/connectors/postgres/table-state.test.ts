@@ -33,8 +33,8 @@ function restored(snapshot: unknown, condition: object): TableState {
 }
 
 test('every stored combination opens, and a repair leads from it to a complete table', () => {
-  const conditions = { none: {}, needed: { staleBy: 'x' }, due: { repair: 'due' }, running: { repair: running } };
-  for (const snapshot of ['initial', 'new', 'requested', 'outdated', 'done', true])
+  const conditions = { none: {}, due: { repair: 'due' }, running: { repair: running } };
+  for (const snapshot of ['initial', 'new', 'requested', 'done', true])
     for (const [repair, condition] of Object.entries(conditions)) {
       const state = restored(snapshot, condition);
       expect([state.snapshot, state.repair]).toEqual([snapshot === true ? 'requested' : snapshot, repair]);
@@ -44,6 +44,15 @@ test('every stored combination opens, and a repair leads from it to a complete t
       state.endRepair();
       expect(state.position.offset).toMatchObject({ snapshot: 'done', __memory: '{"id":1,"topic":"t","lsn":7}' });
     }
+});
+
+test.each([
+  ['outdated', { outdatedBy: 'x' }, 'values'],
+  ['done', { staleBy: 'x' }, 'rows'],
+])("a table that 0.9.1 has left %s with %j is repaired, but not as an operator's request", (snapshot, facts, cause) => {
+  const state = restored(snapshot, facts);
+  expect(state.snapshot).toBe('requested');
+  expect(state.memory).toEqual({ id: 1, topic: 't', lsn: 7, repair: 'due', cause });
 });
 
 test.each([

@@ -1,6 +1,6 @@
 import { ConnectError } from '../../api/errors.ts';
 import type { SourceFields, SourcePosition } from '../../api/record.ts';
-import type { Repair } from '../../api/repairs.ts';
+import type { Repair, RepairCause } from '../../api/repairs.ts';
 import type { Capture } from './capture.ts';
 import { EarlyRows } from './early-rows.ts';
 import type { Layout } from './layout.ts';
@@ -41,27 +41,29 @@ interface Memory {
   readonly hasUnknownPast?: boolean;
   /** The key columns that updates may have changed without their old values in the log. */
   readonly untraced?: readonly string[] | undefined;
+  /** The value of `message.key.columns` at that time. */
+  readonly keySetting?: string | undefined;
 }
 
 /** Stored with the memory, but changed only by a transition. */
 interface Condition {
-  /** Why the state is `outdated`. */
-  readonly outdatedBy?: string;
-  /** Why copies may have rows that the table has not. */
-  readonly staleBy?: string | undefined;
+  /** Undefined if an operator has asked for the repair. */
+  readonly cause?: RepairCause | undefined;
   /** A repair is `due` until its start is announced, and is forgotten when its end is announced. */
   readonly repair?: 'due' | Repair | undefined;
 }
 
 const namesMax = 5;
 
-function repairStateOf({ repair, staleBy }: Condition): RepairState {
-  if (repair) return repair === 'due' ? 'due' : 'running';
-  return staleBy === undefined ? 'none' : 'needed';
-}
+const repairStateOf = ({ repair }: Condition): RepairState =>
+  repair ? (repair === 'due' ? 'due' : 'running') : 'none';
+
+/** One repair serves several causes. Undefined stands for an operator's request, which allows the most. */
+export const strongest = (causes: readonly (RepairCause | undefined)[]): RepairCause | undefined =>
+  causes.includes(undefined) ? undefined : causes.includes('rows') ? 'rows' : 'values';
 
 /** An operator can change the stored text through the REST API. */
-function parseMemory(text: string, table: string): Memory {
+function parseMemory(text: string, table: string): Memory & { staleBy?: string; outdatedBy?: string } {
   let cause: unknown;
   try {
     const memory: Memory = JSON.parse(text);
@@ -126,7 +128,7 @@ export class TableState {
   }
 
   get isPending(): boolean {
-    return this.snapshot !== 'done' && this.snapshot !== 'outdated';
+    return this.snapshot !== 'done';
   }
 
   get isReadable(): boolean {
@@ -154,12 +156,15 @@ export class TableState {
     const offset = this.#capture.offsets.get(this.#partition);
     if (typeof offset?.__memory !== 'string') return false;
     this.#memoryText = offset.__memory;
-    this.#memory = parseMemory(offset.__memory, this.name);
+    const { staleBy, outdatedBy: _, ...memory } = parseMemory(offset.__memory, this.name);
+    this.#memory = memory;
     this.#snapshot = snapshotStates.find((state) => state === offset.snapshot) ?? 'requested';
     this.after = offset.__after as string | null;
     this.storedEpoch = offset.__epoch;
     this.setTopic(this.memory.topic);
     if (offset.__topic !== this.route) this.#changed.add(this);
+    // Up to 0.9.1, a repair could wait for an operator.
+    if (staleBy !== undefined || offset.snapshot === 'outdated') this.requestRepair(staleBy ? 'rows' : 'values');
     return true;
   }
 
@@ -251,27 +256,22 @@ export class TableState {
   }
 
   /** A repair that has begun starts again. */
-  requestRepair(): void {
-    this.#apply('requestRepair', { snapshot: this.#repeated, repair: 'due', staleBy: undefined });
+  requestRepair(given?: RepairCause): void {
+    const cause = this.isInRepair ? strongest([given, this.memory.cause]) : given;
+    this.#apply('requestRepair', { snapshot: this.#repeated, repair: 'due', cause });
   }
 
   beginRepair(repair: Repair | undefined): void {
-    this.#apply('beginRepair', { repair });
+    this.#apply('beginRepair', { repair, cause: repair && this.memory.cause });
   }
 
   endRepair(): void {
-    this.#apply('endRepair', { repair: undefined });
+    this.#apply('endRepair', { repair: undefined, cause: undefined });
   }
 
   /** Handles rows that may differ from their last events. */
   outdate(reason: string): void {
-    const { config, log } = this.#capture;
-    const table = this.name;
-    if (config['auto.repair'] || this.isInRepair) this.invalidate(reason);
-    else if (this.isPending || config['snapshot.on.schema.change']) {
-      log.info({ table }, `the table ${table} is read again, because ${reason}`);
-      this.requestSnapshot();
-    } else this.#apply('outdate', { snapshot: 'outdated', outdatedBy: reason });
+    this.#repair('values', reason);
   }
 
   /** Handles a table whose copies are older than its state. */
@@ -282,12 +282,14 @@ export class TableState {
 
   /** Handles copies that may have stale rows, which no snapshot removes. */
   invalidate(reason: string): void {
-    const { config, log } = this.#capture;
-    if (this.repair === 'due') return;
-    this.#capture.isSurveyDue ||= this.repair !== 'needed';
-    if (config['auto.repair'] || this.isInRepair) {
-      log.info({ table: this.name }, `the table ${this.name} is repaired, because ${reason}`);
-      this.requestRepair();
-    } else this.#apply('invalidate', { staleBy: reason });
+    this.#repair('rows', reason);
+  }
+
+  #repair(cause: RepairCause, reason: string): void {
+    if (this.repair !== 'due') {
+      this.#capture.isSurveyDue = true;
+      this.#capture.log.info({ table: this.name }, `the table ${this.name} is repaired, because ${reason}`);
+    }
+    this.requestRepair(cause);
   }
 }

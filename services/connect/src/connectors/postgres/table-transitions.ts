@@ -1,22 +1,11 @@
 import { AssertionError } from '@naru/runtime';
 
-/**
- * The first three wait for a snapshot: that of all tables, that of an added table, or a repeated one. An `outdated`
- * table needs one, but the settings do not ask for it.
- */
-export const snapshotStates = ['initial', 'new', 'requested', 'outdated', 'done'] as const;
+/** The first three wait for a snapshot: that of all tables, that of an added table, or a repeated one. */
+export const snapshotStates = ['initial', 'new', 'requested', 'done'] as const;
 export type SnapshotState = (typeof snapshotStates)[number];
 
-/**
- * Copies can have stale rows, which no snapshot removes. A repair is then `needed`, until the settings or an operator
- * make it `due`. It is `running` between the announcements of its start and its end.
- *
- * ```text
- * none ──► needed ──► due ◄──► running ──► none
- *   └──────────────────▲
- * ```
- */
-export type RepairState = 'none' | 'needed' | 'due' | 'running';
+/** A repair is `running` between the announcements of its start and its end, and `due` before. */
+export type RepairState = 'none' | 'due' | 'running';
 
 export interface Phase {
   readonly snapshot: SnapshotState;
@@ -32,23 +21,19 @@ interface Rule<State> {
 type Transition = { readonly [Part in keyof Phase]?: Rule<Phase[Part]> };
 
 const pending = ['initial', 'new', 'requested'] as const;
-const settled = ['outdated', 'done'] as const;
-const withoutRepair = ['none', 'needed'] as const;
 
 /** Sinks delete the rows that a repair has not written, so it can end only after a snapshot that began within it. */
 const transitions = {
   joinInitial: { snapshot: { to: ['initial'] } },
   /** The table is captured from now on. */
-  admit: { snapshot: { to: ['new', 'done'] }, repair: { from: withoutRepair } },
+  admit: { snapshot: { to: ['new', 'done'] }, repair: { from: ['none'] } },
   requestSnapshot: { snapshot: { to: ['initial', 'requested'] } },
-  cancelSnapshot: { snapshot: { from: pending, to: ['done'] }, repair: { from: withoutRepair } },
-  completeSnapshot: { snapshot: { from: pending, to: ['done'] }, repair: { from: [...withoutRepair, 'running'] } },
-  outdate: { snapshot: { from: settled, to: ['outdated'] }, repair: { from: withoutRepair } },
-  invalidate: { repair: { from: withoutRepair, to: ['needed'] } },
+  cancelSnapshot: { snapshot: { from: pending, to: ['done'] }, repair: { from: ['none'] } },
+  completeSnapshot: { snapshot: { from: pending, to: ['done'] }, repair: { from: ['none', 'running'] } },
   requestRepair: { snapshot: { to: ['initial', 'requested'] }, repair: { to: ['due'] } },
   /** A repair that cannot be announced becomes a plain snapshot. */
   beginRepair: { snapshot: { from: pending }, repair: { from: ['due'], to: ['running', 'none'] } },
-  endRepair: { snapshot: { from: settled }, repair: { from: ['running'], to: ['none'] } },
+  endRepair: { snapshot: { from: ['done'] }, repair: { from: ['running'], to: ['none'] } },
 } as const satisfies Record<string, Transition>;
 
 export type TableEvent = keyof typeof transitions;

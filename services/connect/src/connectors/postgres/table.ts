@@ -3,20 +3,21 @@ import type { Awaitable, SourceItem } from '../../api/connector.ts';
 import { ConnectError, DataError } from '../../api/errors.ts';
 import type { Header } from '../../api/record.ts';
 import { repairCommand } from '../../api/repairs.ts';
+import { lossHandler } from '../../data/loss.ts';
 import { adjustedName, adjustedNamespace } from '../../data/name-adjustment.ts';
 import { placeholderOf } from '../../data/placeholder.ts';
 import type { Schema } from '../../data/schema.ts';
 import { type Fields, problemOf, setField } from '../../data/values.ts';
-import { tableLossHandler } from '../table-losses.ts';
+import { unavailableHeader } from '../unavailable-values.ts';
 import type { Capture } from './capture.ts';
 import { readTypes } from './catalog.ts';
 import type { RowForm } from './early-rows.ts';
 import { envelope, envelopeSchema, type Origin, sourceOf } from './envelope.ts';
 import { identityOf, positionOf, primaryKey, recordKey, type Versions } from './keys.ts';
-import type { Change, Relation, Tuple } from './pgoutput.ts';
+import { type Change, formatLsn, type Relation, type Tuple } from './pgoutput.ts';
 import { RowReader } from './reread.ts';
 import { configFor, earlierKeyField, inheritanceOf } from './schema-format.ts';
-import { type Config, customKeys } from './settings.ts';
+import { type Config, customKeys, skips } from './settings.ts';
 import type { TableState } from './table-state.ts';
 import { type CatalogType, type ColumnType, columnType } from './types.ts';
 
@@ -61,7 +62,6 @@ export class CapturedTable {
   readonly #isKeyDeferrable: boolean;
   readonly #columns: readonly Column[];
   readonly #untraced: readonly string[];
-  /** Events without a key keep their order only in one partition. */
   readonly #partition: number | undefined;
   readonly #reader: RowReader;
   /** The deferrable keys that rows have taken in a transaction. Undefined keys stand for any key. */
@@ -80,8 +80,8 @@ export class CapturedTable {
     const unique = relation.identity === 'f' ? (primary ?? []) : identityOf(relation);
     const catalog = new Map(current?.columns.map((column) => [positionOf(versions, column), column]));
     const previous = state.memory.fields && new Map(state.memory.fields);
+    const onLoss = lossHandler(config['lossy.conversions'], undefined);
     const columns = relation.columns.map(({ name, isIdentity }, index): Column => {
-      const onLoss = tableLossHandler(capture, () => state.route, `the column ${state.name}.${name}`);
       const type = columnType(types[index] as CatalogType, config, { moneyScale: capture.moneyScale, onLoss });
       const isRequired = unique.includes(index) || (catalog.get(index)?.isRequired ?? previous?.get(name) ?? false);
       const fieldOf = (text: string): string => adjustedName(text, config['field.name.adjustment.mode']);
@@ -108,7 +108,7 @@ export class CapturedTable {
     this.form = formOf(relation, key ?? []);
     this.#isKeyKnown = key !== undefined;
     this.#untraced = this.#key.filter(({ isTraced }) => !isTraced).map(({ name }) => name);
-    this.#partition = !this.hasKey && config['auto.repair'] ? 0 : undefined;
+    this.#partition = this.isOrderedWithoutKey ? 0 : undefined;
     this.#isKeyDeferrable = current?.isKeyDeferrable === true && String(key) === String(primary);
     this.#reader = new RowReader(capture, versions, state, unique);
     // A registry refuses a schema that cannot read the earlier records, as one with a newly required field cannot.
@@ -125,11 +125,16 @@ export class CapturedTable {
     this.#defineSchemas();
     if (release === undefined && inherited !== null) this.#warnOfFormat(config, types);
     if (this.#isKeyKnown) this.#notePlacement();
-    else if (config['auto.repair']) state.invalidate('its primary key was altered');
+    else state.invalidate('its primary key was altered');
   }
 
   get hasKey(): boolean {
     return this.#key.length > 0;
+  }
+
+  /** The updates and deletes of a table without a key must stay in one partition, and must not be repeated. */
+  get isOrderedWithoutKey(): boolean {
+    return !this.hasKey && this.#relation.identity === 'f' && !skips(this.#capture.config, 'u', 'd');
   }
 
   #refuseHiddenKey(hidden: ReadonlySet<number>): void {
@@ -152,8 +157,6 @@ export class CapturedTable {
     const placement = createHash('sha256').update(text).digest('base64url').slice(0, 12);
     if ((state.memory.placement ?? placement) !== placement)
       state.invalidate('its keys have another schema, which can move rows to other partitions');
-    // The settings may have chosen another key.
-    if (state.memory.untraced && state.memory.placement !== placement) state.remember({ untraced: undefined });
     state.remember({ placement });
   }
 
@@ -196,13 +199,11 @@ export class CapturedTable {
     if (op === 't') {
       this.state.remember({ truncateXid: String(origin.xid) });
       this.state.streamedRows = 0;
-      if (this.#capture.config['auto.repair']) this.state.invalidate('it was truncated');
-      else if (isSkipped || this.#capture.config.format === 'row')
-        this.state.invalidate('TRUNCATE has an event only with skipped.operations=none and format=debezium');
+      this.state.invalidate('it was truncated');
     }
     if (isSkipped) return undefined;
     if (op === 'u' && this.#untraced.length > 0 && this.state.memory.untraced === undefined) {
-      this.state.remember({ untraced: this.#untraced });
+      this.state.remember({ untraced: this.#untraced, keySetting: this.#capture.config['message.key.columns'] });
       this.#capture.isSurveyDue = true;
     }
     const wasShared = this.#isKeyDeferrable && this.#leavesSharedKey(change, origin, isFirst);
@@ -233,15 +234,20 @@ export class CapturedTable {
   }
 
   /** A change stays in the log whatever happens to its row, so only a repair gets past it without a loss. */
-  #refuse({ op, before, after }: Change, cause: DataError): void {
-    const { connector, errors, repairs, warnOnce } = this.#capture;
+  #refuse({ op, lsn, before, after }: Change, cause: DataError): void {
+    const { connector, errors, repairs, warnings, warnOnce } = this.#capture;
     const { name: table, memory } = this.state;
-    if (op !== 'r' && this.state.repair === 'due') {
+    if (op !== 'r' && this.state.repair === 'due' && memory.cause === undefined) {
       warnOnce(`the repair of ${table} replaces a change without an event: ${cause.message}`);
       return;
     }
     if (!this.#isKeyKnown && memory.hasEarlyRows) {
       warnOnce(`the snapshot of ${table} replaces the inserts from before it had its key columns`);
+      return;
+    }
+    if (op !== 'r' && !this.#isKeyKnown && this.state.repair === 'due') {
+      const message = 'a repair replaces changes whose key was altered before they were read';
+      warnings.reportGap({ id: 'unread-changes', message, place: `${table} at ${formatLsn(lsn)}` });
       return;
     }
     const key = this.#key.map(({ name, index }) => `${name}=${(after ?? before)?.[index]}`).join(', ');
@@ -283,7 +289,8 @@ export class CapturedTable {
     const next = after.map((text, i) => (text === undefined ? (before?.[i] ?? text) : text));
     const mode = this.#capture.config['unavailable.value.reread'];
     const isNeeded = this.state.isPending || this.#changesKey(before, next);
-    if (mode === 'never' || (mode === 'needed' && !isNeeded)) return next;
+    const isWanted = mode === 'always' && this.state.isReadable;
+    if (mode === 'never' || !(isNeeded || isWanted)) return next;
     const positions = this.#columns.map(({ index }) => index).filter((index) => next[index] === undefined);
     return positions.length === 0 ? next : this.#reader.read(next, positions, xid).then((row) => row ?? next);
   }
@@ -304,7 +311,9 @@ export class CapturedTable {
     const oldKey = before && this.#keySchema ? this.#row(this.#key, before, true) : null;
     const newKey = after && this.#keySchema ? this.#row(this.#key, after, false) : null;
     const source = config.format === 'debezium' && sourceOf(config, this.#relation, origin, lsn);
-    const add = (kind: Change['op'], key: Fields | null, headers?: Header[]): void => {
+    const mark = after?.includes(undefined) ? this.#markOf(after) : undefined;
+    const add = (kind: Change['op'], key: Fields | null, own?: Header[]): void => {
+      const headers = mark && kind !== 'd' ? [...(own ?? []), mark] : own;
       const { topic } = this.state.memory;
       const keySchema = key === null ? undefined : this.#keySchema;
       const row = kind === 'd' ? null : newRow;
@@ -319,6 +328,13 @@ export class CapturedTable {
       add('d', oldKey, [{ key: '__debezium.newkey', value: newKey, schema: this.#keySchema }]);
       add('c', newKey, [{ key: '__debezium.oldkey', value: oldKey, schema: this.#keySchema }]);
     } else add(op, newKey ?? oldKey);
+  }
+
+  /** Lets any sink notice a placeholder, whatever its converter is. */
+  #markOf(after: Tuple): Header | undefined {
+    const { 'unavailable.value.reread': mode, 'unavailable.value.placeholder': value } = this.#capture.config;
+    const isMarked = mode !== 'never' && this.#columns.some(({ index }) => after[index] === undefined);
+    return isMarked ? { key: unavailableHeader, value, schema: { type: 'string' } } : undefined;
   }
 
   #row(columns: readonly Column[], tuple: Tuple, isOld: boolean): Fields {
@@ -338,9 +354,7 @@ export class CapturedTable {
     if (text === undefined) {
       const placeholder = placeholderOf(column.schema, this.#capture.config['unavailable.value.placeholder']);
       if (placeholder !== undefined) return placeholder;
-      throw new DataError(
-        'its type has no placeholder for an unchanged large value; set unavailable.value.reread=always',
-      );
+      throw new DataError(`its type has no placeholder for an unchanged large value; ${fullIdentity}`);
     }
     if (!column.isRequired) return null;
     if (isOld && !column.isIdentity) return column.parse(column.zero);

@@ -11,7 +11,7 @@ export const typeSettings = {
   'types.as.text': {
     type: 'list',
     default: [],
-    doc: "Types that are captured as PostgreSQL's text, by their names in `pg_type`, such as `timetz,varbit,_int4`.",
+    doc: "Types that are captured as PostgreSQL's text, by their names in `pg_type`, such as `numeric,_int4`.",
   },
   ...lossSetting,
 } as const satisfies PluginSettings;

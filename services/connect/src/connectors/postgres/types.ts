@@ -1,11 +1,11 @@
-// Debezium's representation of PostgreSQL's types.
+// Debezium's representation of PostgreSQL's types, or text where that would lose something.
 import { DataError } from '../../api/errors.ts';
 import { Decimal } from '../../data/decimal.ts';
 import type { LossHandler } from '../../data/loss.ts';
 import { isoText, parseMoment } from '../../data/moment.ts';
 import { dayMs, unscaledBytes, withScale } from '../../data/physical.ts';
 import type { Schema, SchemaType } from '../../data/schema.ts';
-import { bitsMax, bitsOf, type LogicalId, logical, nanosecondsOf, schemaOf, temporalValue } from '../../data/types.ts';
+import { bitsMax, type LogicalId, logical, nanosecondsOf, schemaOf, temporalValue } from '../../data/types.ts';
 import type { Config } from './settings.ts';
 import { numericSize, parseArray, parseBytes, parseInt64, parseInterval, parseMoney } from './text.ts';
 
@@ -52,6 +52,7 @@ const plainTypes = new Map<string, ColumnType>([
 export function columnType(type: CatalogType, config: Config, scope: ColumnScope): ColumnType {
   const { name, modifier, element, labels } = type;
   const { onLoss } = scope;
+  const isExact = config['lossy.conversions'] !== 'allow';
   // The session prints money with two decimal places, whatever the currency has.
   if (config['types.as.text'].includes(name) && (element ?? type).name !== 'money') return textual({ type: 'string' });
   if (element) return array(name, columnType(element, config, scope), onLoss);
@@ -68,7 +69,8 @@ export function columnType(type: CatalogType, config: Config, scope: ColumnScope
     }
     case 'bit':
     case 'varbit':
-      return bits(modifier < 0 ? bitsMax : modifier, name === 'varbit', onLoss);
+      if (isExact && (name === 'varbit' || modifier !== 1)) return bitString(modifier, name === 'varbit');
+      return bits(modifier < 0 ? bitsMax : modifier, name === 'varbit');
     case 'date':
     case 'time':
     case 'timestamp':
@@ -76,9 +78,9 @@ export function columnType(type: CatalogType, config: Config, scope: ColumnScope
     case 'timestamptz':
       return { schema: schemaOf('zonedTimestamp'), parse: (text) => zoned(text, modifier), zero: epoch };
     case 'timetz':
-      return { schema: schemaOf('zonedTime'), parse: (text) => zonedTime(text, onLoss), zero: '00:00:00+00' };
+      return { schema: schemaOf('zonedTime'), parse: (text) => zonedTime(text, isExact), zero: '00:00:00+00' };
     case 'interval':
-      return config['interval.handling.mode'] === 'string'
+      return (config['interval.handling.mode'] ?? (isExact ? 'string' : 'numeric')) === 'string'
         ? { schema: schemaOf('interval'), parse: intervalText, zero: 'P' }
         : { schema: schemaOf('microDuration'), parse: (text) => intervalUs(text, onLoss), zero: 'P' };
     default:
@@ -134,8 +136,14 @@ function money(config: Config, { moneyScale }: ColumnScope): ColumnType {
   return { ...type, parse };
 }
 
+function bitString(length: number, isVarying: boolean): ColumnType {
+  const parameters = { ...(length >= 0 && { length: String(length) }), ...(isVarying && { varying: 'true' }) };
+  const schema: Schema = { type: 'string', name: 'naru.data.BitString', version: 1, parameters };
+  return textual(schema, isVarying ? '' : '0'.repeat(Math.max(length, 0)));
+}
+
 /** The bytes are little-endian, and do not tell the number of bits. */
-function bits(length: number, isVarying: boolean, onLoss: LossHandler): ColumnType {
+function bits(length: number, isVarying: boolean): ColumnType {
   const schema = schemaOf('bits', {
     length: String(length),
     ...(isVarying && length < bitsMax && { varying: 'true' }),
@@ -143,8 +151,6 @@ function bits(length: number, isVarying: boolean, onLoss: LossHandler): ColumnTy
   const parse = (text: string): Buffer | boolean => {
     const digits = BigInt(`0b0${text}`).toString(16);
     const bytes = Buffer.from(digits.padStart(2 * Math.ceil(text.length / 8), '0'), 'hex').reverse();
-    if (length === 1 ? text === '' : text[0] === '0' && bitsOf(bytes, schema) !== text)
-      onLoss(`a string of bits loses its length: ${asText(isVarying ? 'varbit' : 'bit')}`);
     return length === 1 ? text === '1' : bytes;
   };
   return length === 1 ? { ...boolean, parse, zero: '0' } : { schema, parse, zero: '' };
@@ -190,9 +196,9 @@ function zoned(text: string, digits: number): string {
   return `${digits < 0 ? full : full.slice(0, full.indexOf('.') + (digits === 0 ? 0 : digits + 1))}Z`;
 }
 
-function zonedTime(text: string, onLoss: LossHandler): string {
+function zonedTime(text: string, keepsZone: boolean): string {
   if (text.endsWith('+00')) return `${text.slice(0, -3)}Z`;
-  onLoss(`a time is converted to UTC and loses its zone: ${asText('timetz')}`);
+  if (keepsZone) return /[+-]\d\d$/.test(text) ? `${text}:00` : text;
   const time = utcText(text).slice(`${epoch}T`.length);
   return `${time.replace(/\.?0*$/, '')}Z`;
 }
