@@ -40,7 +40,7 @@ export class DrivenSource {
       offsets: { get: () => offset },
       errors: {
         report(error: unknown) {
-          throw error;
+          if (!('errors.tolerance' in settings)) throw error;
         },
       },
       warnings: { reportGap: (gap: Gap) => around.onGap(gap), clearGap() {} },

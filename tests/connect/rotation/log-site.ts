@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { gunzipSync } from 'node:zlib';
+import { gunzipSync, gzipSync } from 'node:zlib';
 
 /** How a log is written and rotated. */
 export interface Layout {
@@ -13,17 +13,36 @@ export interface Layout {
   readonly naming: 'numbers' | 'dateext' | 'extension' | 'dateext and extension';
   /** `foreign` is a compression that the source cannot read. */
   readonly compression: 'none' | 'compress' | 'delaycompress' | 'foreign';
-  /** Whether there is an `olddir`, and whether the source is told of it. */
-  readonly olddir: 'none' | 'configured' | 'unknown';
+  /** An `olddir` is a subdirectory, or lies outside, where the source is told of it or not. */
+  readonly olddir: 'none' | 'below' | 'configured' | 'unknown';
   /** The number of rotated files that are kept. */
   readonly keep: number;
   /** Whether the writer opens its file with `O_APPEND`. */
   readonly appends: boolean;
   readonly hasHeader: boolean;
+  /** A program that rotates instead of logrotate. */
+  readonly logger?: keyof typeof loggerNames | undefined;
 }
 
+const months = 'Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec'.split(' ');
+
+/** The name of a generation's file, when that is `age` rotations old. */
+export const loggerNames = {
+  // It renames no file, and continues in the next one.
+  winston: (generation: number) => `app${generation || ''}.log`,
+  'winston tailable': (_: number, age: number) => `app${age}.log`,
+  'rotating-file-stream': (generation: number) => `20300128-1200-${`${generation + 1}`.padStart(2, '0')}-app.log`,
+  'pm2-logrotate': (generation: number) => `app__${dateOf(generation)}_00-00-00.log`,
+  months: (generation: number) => `app.log.${months[generation % 12]}-${2030 + Math.floor(generation / 12)}`,
+  'date prefix': (generation: number) => `${dateOf(generation)}-app.log`,
+};
+
 export const header = 'number,text';
-const neighbours = ['app.log.lock', 'app-error.log', 'app-error.log.1', 'app.log.swp', 'app-2.log'];
+const neighbours = ['app.log.lock', 'app-error.log', 'app-error.log.1', 'app.log.swp', 'app-2.log'].concat([
+  '2030-01-01-error-app.log',
+  'worker/app.log',
+  'worker/app.log.1',
+]);
 
 /** A directory with a log, its writer, and a logrotate that has its own configuration and state. */
 export class LogSite {
@@ -32,6 +51,7 @@ export class LogSite {
   /** The number of rotations so far. */
   generation = 0;
   #isRotating = false;
+  #backups = 0;
   readonly #layout: Layout;
   readonly #logrotate: string;
   /** The descriptors of the writers by generation. The earlier ones are those of late writers. */
@@ -41,12 +61,21 @@ export class LogSite {
     this.#layout = layout;
     this.#logrotate = logrotate;
     fs.mkdirSync(join(this.directory, 'logs/old'), { recursive: true });
+    fs.mkdirSync(join(this.directory, 'logs/worker'));
+    fs.mkdirSync(join(this.directory, 'old'));
     this.touchNeighbours();
     this.#reopen();
   }
 
   touchNeighbours(): void {
     for (const name of neighbours) fs.appendFileSync(join(this.directory, 'logs', name), 'foreign\n');
+  }
+
+  /** Copies the log as an operator does. */
+  async backUp(): Promise<void> {
+    await delay(5);
+    fs.copyFileSync(this.path, `${this.path}.${20310101 + this.#backups++}`);
+    await delay(5);
   }
 
   write(text: string, generation = this.generation): void {
@@ -66,14 +95,15 @@ export class LogSite {
 
   /** `betweenCopyAndTruncation` makes logrotate only copy, so that something can happen before the truncation. */
   async rotate(betweenCopyAndTruncation?: () => Promise<void>): Promise<void> {
-    const { method, keep, hasHeader } = this.#layout;
+    const { method, keep, hasHeader, logger } = this.#layout;
     this.#isRotating = true;
     // Like a run of logrotate, this takes longer than a tick of the file system's clock.
-    if (method === 'link') await delay(5);
+    if (method === 'link' || logger) await delay(5);
     if (method === 'link') fs.rmSync(this.#linked(this.generation - keep), { force: true });
+    else if (logger) this.#rotateAs(logger);
     else await this.#runLogrotate(betweenCopyAndTruncation ? 'copy' : method);
-    if (betweenCopyAndTruncation) {
-      await betweenCopyAndTruncation();
+    if (betweenCopyAndTruncation || (logger && method === 'copytruncate')) {
+      await betweenCopyAndTruncation?.();
       fs.truncateSync(this.path);
     }
     this.#isRotating = false;
@@ -85,10 +115,10 @@ export class LogSite {
 
   /** The text of all files that the source can read, according to gzip and the disk. */
   readableText(): string {
-    const { olddir, compression, method } = this.#layout;
-    const logs = join(this.directory, 'logs');
+    const { olddir, compression } = this.#layout;
+    const logs = join(this.directory, olddir === 'configured' ? '.' : 'logs');
     return fs
-      .readdirSync(logs, { recursive: olddir !== 'unknown' || method === 'link', withFileTypes: true })
+      .readdirSync(logs, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile() && !(compression === 'foreign' && entry.name.endsWith('.xz')))
       .map(({ parentPath, name }) => {
         const bytes = fs.readFileSync(join(parentPath, name));
@@ -107,13 +137,36 @@ export class LogSite {
   }
 
   #reopen(): void {
-    const { method, appends, hasHeader } = this.#layout;
-    const file = method === 'link' ? this.#linked(this.generation) : this.path;
+    const { method, appends, hasHeader, logger } = this.#layout;
+    const path = logger === 'winston' ? join(this.directory, 'logs', loggerNames.winston(this.generation)) : this.path;
+    const file = method === 'link' ? this.#linked(this.generation) : path;
     this.#descriptors.set(this.generation, fs.openSync(file, appends ? 'a' : 'w'));
     if (hasHeader) this.write(`${header}\n`);
     if (method !== 'link') return;
     fs.symlinkSync(file, `${this.path}.new`);
     fs.renameSync(`${this.path}.new`, this.path);
+  }
+
+  get #olddir(): string {
+    const { olddir } = this.#layout;
+    return join(this.directory, olddir === 'none' ? 'logs' : olddir === 'below' ? 'logs/old' : 'old');
+  }
+
+  #rotateAs(logger: keyof typeof loggerNames): void {
+    const { method, compression, keep } = this.#layout;
+    const suffix = compression === 'compress' ? '.gz' : '';
+    const at = (generation: number, age: number): string => join(this.#olddir, loggerNames[logger](generation, age));
+    for (let age = Math.min(keep, this.generation); age > 0; age--) {
+      const generation = this.generation - age;
+      if (age === keep) fs.rmSync(at(generation, age) + suffix);
+      else fs.renameSync(at(generation, age) + suffix, at(generation, age + 1) + suffix);
+    }
+    const rotated = at(this.generation, 1);
+    if (method === 'copytruncate') fs.copyFileSync(this.path, rotated);
+    else if (logger !== 'winston') fs.renameSync(this.path, rotated);
+    if (suffix === '') return;
+    fs.writeFileSync(rotated + suffix, gzipSync(fs.readFileSync(rotated)));
+    fs.rmSync(rotated);
   }
 
   async #runLogrotate(method: string): Promise<void> {
@@ -131,7 +184,7 @@ export class LogSite {
       compression !== 'none' && 'compress',
       compression === 'foreign' && 'compressext .xz',
       compression === 'delaycompress' && 'delaycompress',
-      olddir !== 'none' && 'olddir old',
+      olddir !== 'none' && `olddir ${this.#olddir}`,
     ];
     fs.writeFileSync(configuration, `${this.path} {\n${directives.filter(Boolean).join('\n')}\n}\n`, { mode: 0o600 });
     if (naming.includes('dateext')) await this.#ageDatedFiles();
@@ -141,8 +194,8 @@ export class LogSite {
 
   /** Does what logrotate does with the files that match its date format. */
   async #ageDatedFiles(): Promise<void> {
-    const { compression, olddir, keep } = this.#layout;
-    const directory = join(this.directory, olddir === 'none' ? 'logs' : 'logs/old');
+    const { compression, keep } = this.#layout;
+    const directory = this.#olddir;
     for (const name of fs.readdirSync(directory)) {
       const file = join(directory, name);
       if (name.includes(dateOf(this.generation - keep))) fs.rmSync(file);

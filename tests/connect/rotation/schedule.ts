@@ -3,7 +3,7 @@ import type { SourceConnector } from '../../../services/connect/src/api/connecto
 import type { SourceFields, SourceRecord } from '../../../services/connect/src/api/record.ts';
 import type { Gap } from '../../../services/connect/src/api/warnings.ts';
 import { DrivenSource, type Surroundings } from './driven-source.ts';
-import { header, type Layout, LogSite } from './log-site.ts';
+import { header, type Layout, LogSite, loggerNames } from './log-site.ts';
 
 /** The default of `rotate.wait.ms`. */
 const waitMs = 300_000;
@@ -32,15 +32,25 @@ export async function runSchedule(seed: number, source: SourceConnector, logrota
   const random = new SeededRandom(`rotation ${seed}`);
   const pick = <T>(...values: T[]): T => values[random.nextInt(values.length)] as T;
   const method = pick<Layout['method']>('create', 'create', 'nocreate', 'copytruncate', 'copytruncate', 'link');
-  const layout: Layout = {
+  const plain: Layout = {
     method,
     naming: pick('numbers', 'numbers', 'numbers', 'dateext', 'dateext and extension'),
     compression: pick('none', 'none', 'none', 'compress', 'compress', 'delaycompress', 'delaycompress', 'foreign'),
-    olddir: pick('none', 'none', 'none', 'none', 'none', 'configured', 'configured', 'unknown'),
+    olddir: pick('none', 'none', 'none', 'none', 'none', 'below', 'configured', 'unknown'),
     keep: pick(99, 99, 99, 4, 2, 1),
     appends: pick(true, true, false),
     hasHeader: pick(false, false, true),
   };
+  const logger = seed % 3 === 1 ? pick(...(Object.keys(loggerNames) as Layout['logger'][])) : undefined;
+  const layout: Layout = logger
+    ? {
+        ...plain,
+        logger,
+        method: logger === 'pm2-logrotate' ? 'copytruncate' : 'create',
+        compression: pick('none', 'none', 'compress'),
+        olddir: logger === 'date prefix' ? pick('none', 'below') : 'none',
+      }
+    : plain;
   using site = new LogSite(layout, logrotate);
   return await new Schedule(layout, site, source, pick).run();
 }
@@ -79,7 +89,7 @@ class Schedule implements Surroundings {
   }
 
   async run(): Promise<Outcome> {
-    for (let history = this.#pick(0, 0, 1, 3); history > 0; history--) {
+    for (let history = this.#layout.logger === 'winston' ? 0 : this.#pick(0, 0, 1, 3); history > 0; history--) {
       this.#site.write('old\n');
       await this.#site.rotate();
     }
@@ -138,7 +148,8 @@ class Schedule implements Surroundings {
       outwait: () => this.#outwait(),
       stop: () => this.#stop(this.#uncommitted.length),
       kill: () => this.#stop(Math.floor(this.#uncommitted.length * this.#pick(0, 0.3, 0.7))),
-      neighbours: () => this.#site.touchNeighbours(),
+      neighbours: () =>
+        this.#mayBackUp && this.#pick(true, true, false) ? this.#backUp() : this.#site.touchNeighbours(),
     };
     const likely = ['write', 'write', 'write', 'rotate', 'rotate', 'rotate', 'poll', 'poll', 'late', 'stop'];
     const name = this.#pick(...likely, ...Object.keys(steps)) as keyof typeof steps;
@@ -146,10 +157,10 @@ class Schedule implements Surroundings {
     await steps[name]();
   }
 
-  #write(generation = this.#site.generation, isFleeting = false): void {
+  #write(generation = this.#site.generation, isFleeting = false, lengthMin = 0): void {
     const first = this.#written.length;
     const isLate = generation < this.#site.generation;
-    const padding = 'x'.repeat(this.#pick(0, 30, 30, 1_500));
+    const padding = 'x'.repeat(Math.max(lengthMin, this.#pick(0, 30, 30, 1_500)));
     const lines = Array.from({ length: this.#pick(1, 3, 10, 100) }, (_, index) => `${first + index},${padding}\n`);
     for (const _ of lines) this.#written.push({ generation, isLate, isFleeting, arrivals: 0, uncommitted: 0 });
     this.#site.write(lines.join(''), generation);
@@ -157,13 +168,27 @@ class Schedule implements Surroundings {
     this.#transcript.push(`${kind} in generation ${generation}${isFleeting ? ', fleeting' : ''}`);
   }
 
+  /** Files that are all kept tell a backup from a rotated file. */
+  get #mayBackUp(): boolean {
+    const { method, logger, keep, compression, olddir, appends } = this.#layout;
+    const isVisible = keep === 99 && compression !== 'foreign' && olddir !== 'unknown';
+    return isVisible && appends && method !== 'link' && logger !== 'winston';
+  }
+
+  async #backUp(): Promise<void> {
+    this.#transcript.push('backup');
+    await this.#site.backUp();
+  }
+
   #writeLate(): void {
     const generation = this.#site.generation - this.#pick(1, 1, 1, 2);
-    if (this.#layout.method === 'copytruncate' || generation < this.#oldestFollowed) return;
+    if (this.#layout.method === 'copytruncate' || this.#layout.logger || generation < this.#oldestFollowed) return;
     this.#write(generation, this.#site.isDeleted(generation));
   }
 
   async #rotate(): Promise<void> {
+    // This logger leaves only a file that is full.
+    if (this.#layout.logger === 'winston') this.#write(this.#site.generation, false, 1_500);
     const manner = this.#task ? this.#pick('alone', 'alone', 'during polls', 'slowly') : 'alone';
     const isSlow = manner === 'slowly' && this.#layout.method === 'copytruncate' && this.#layout.compression === 'none';
     this.#transcript.push(`rotate ${isSlow || manner === 'during polls' ? manner : 'alone'}`);
@@ -187,8 +212,9 @@ class Schedule implements Surroundings {
   }
 
   #started(): DrivenSource {
-    const directory = this.#layout.olddir === 'configured' ? 'old' : undefined;
-    const settings = { file: this.#site.path, 'rotate.directory': directory };
+    const directory = this.#layout.olddir === 'configured' ? '../old' : undefined;
+    const tolerance = this.#layout.compression === 'foreign' && { 'errors.tolerance': 'all' };
+    const settings = { file: this.#site.path, 'rotate.directory': directory, ...tolerance };
     this.#task ??= new DrivenSource(this.#source, settings, this.#committed, this);
     this.#seen.add(this.#site.generation);
     return this.#task;

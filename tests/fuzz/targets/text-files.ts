@@ -23,7 +23,13 @@ export const target: FuzzTarget = {
       let field: keyof Line;
       for (field in line) if (inHalves[index]![field] !== line[field]) assert.deepStrictEqual(inHalves[index], line);
     });
-    const csv = new CsvParser({ ...text, 'csv.delimiter': 'auto', 'csv.columns': [], 'csv.skip.lines': 0 });
+    const csv = new CsvParser({
+      ...text,
+      'csv.delimiter': 'auto',
+      'csv.quotes': 'auto',
+      'csv.columns': [],
+      'csv.skip.lines': 0,
+    });
     return decoded(() => lines.map((line) => csv.parse(line.text ?? '', line.ending)), DataError) !== undefined;
   },
 };

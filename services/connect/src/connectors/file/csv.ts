@@ -9,6 +9,12 @@ export const csvSettings = {
     refuse: (text) => (/^(auto|tab|[^"\s])$/.test(text) ? undefined : 'use auto, tab, or a character such as ;'),
     doc: 'A character, `tab`, or `auto` for the most frequent of comma, semicolon, tab and `|` in the first row.',
   },
+  'csv.quotes': {
+    type: 'string',
+    default: 'auto',
+    oneOf: ['auto', 'multiline', 'none'],
+    doc: 'With `auto`, a quoted field can span lines unless the delimiter is a tab. With `none`, `"` is plain text.',
+  },
   'csv.columns': { type: 'list', default: [], doc: 'The names of the columns, for files without a header row.' },
   'csv.skip.lines': { type: 'int', default: 0, min: 0, doc: 'The number of lines before the first row.' },
 } as const satisfies PluginSettings;
@@ -25,12 +31,16 @@ const layoutFix = "check 'csv.delimiter', and set 'csv.skip.lines' if there are 
 export class CsvParser {
   /** Undefined until the first row has been read. */
   schema: Schema | undefined;
+  /** Whether a field of the last line begins with a quotation mark that was taken for text. */
+  hasStrayQuote = false;
   readonly #config: CsvConfig;
   /** Empty for a file with one column, and undefined until it is known. */
   #delimiter: string | undefined;
   #columns: readonly string[] = [];
   /** Whether the header has a space after each delimiter. Such spaces are then not part of the values either. */
   #isPadded = false;
+  /** The names in the header, which is repeated in files that were joined. */
+  #header: readonly string[] = [];
   #linesToSkip: number;
   /** A row whose last field has an open quotation mark. */
   #open: { readonly fields: string[]; readonly length: number } | undefined;
@@ -51,7 +61,8 @@ export class CsvParser {
   parse(line: string, ending: string): Record<string, string | null> | undefined {
     if (this.schema === undefined && !this.isInRow && this.#isPreamble(line)) return undefined;
     this.#delimiter ??= delimiterOf(line);
-    const fields = this.#split(line, ending, this.#delimiter);
+    const isJoined = line.startsWith('\ufeff') && !this.isInRow;
+    const fields = this.#split(isJoined ? line.slice(1) : line, ending, this.#delimiter);
     if (fields === undefined || fields.every((field) => field.trim() === '')) return undefined;
     if (this.schema === undefined) {
       const given = this.#config['csv.columns'];
@@ -60,8 +71,10 @@ export class CsvParser {
       if (given.length === 0) return undefined;
     }
     const columns = this.#columns;
+    if ((columns.length > 1 || isJoined) && this.#isHeader(fields)) return undefined;
     if (fields.length < columns.length || fields.slice(columns.length).some((field) => field !== '')) {
-      throw new DataError(`the row has ${fields.length} fields instead of ${columns.length}: ${layoutFix}`);
+      const fix = this.#delimiter === '\t' ? `${layoutFix}, or csv.quotes=multiline if fields span lines` : layoutFix;
+      throw new DataError(`the row has ${fields.length} fields instead of ${columns.length}: ${fix}`);
     }
     return Object.fromEntries(columns.map((name, index) => [name, fields[index] || null]));
   }
@@ -92,6 +105,14 @@ export class CsvParser {
     return named !== undefined;
   }
 
+  #isHeader(fields: readonly string[]): boolean {
+    const header = this.#header;
+    if (!header.every((name) => fields.some((field) => field.trim() === name))) return false;
+    if (header.every((name, index) => fields[index]?.trim() === name) && !fields.slice(header.length).some(Boolean))
+      return true;
+    throw new DataError('the row is a header with other columns: put it and its rows into a file of their own');
+  }
+
   #setColumns(names: readonly string[]): void {
     // Spreadsheets append empty columns, and data frames leave the name of their index empty.
     const used = names.slice(0, names.findLastIndex((name) => name !== '') + 1);
@@ -100,6 +121,7 @@ export class CsvParser {
       throw new DataError("two columns have the same name: rename one, or set 'csv.columns' and 'csv.skip.lines'");
     }
     this.#columns = columns;
+    this.#header = used;
     const schema: Schema = { type: 'string', optional: true };
     this.schema = { type: 'struct', fields: columns.map((name) => ({ name, schema })) };
   }
@@ -109,10 +131,20 @@ export class CsvParser {
     const { fields, length } = this.#open ?? { fields: [], length: 0 };
     let quoted = fields.pop();
     this.#open = undefined;
+    this.hasStrayQuote = false;
+    const quotes = this.#config['csv.quotes'];
+    // Most programs that write tabs quote nothing, so a field may just begin with a quotation mark.
+    const isQuoted = (start: number): boolean => {
+      if (line[start] !== '"' || quotes === 'none') return false;
+      if (delimiter !== '\t' || quotes === 'multiline') return true;
+      const stop = closingQuote(line, start + 1);
+      this.hasStrayQuote ||= stop === line.length;
+      return stop < line.length && /^ *(\t|$)/.test(line.slice(stop + 1));
+    };
     for (let at = 0; at <= line.length; quoted = undefined) {
       let start = at;
       while (quoted === undefined && line[start] === ' ') start++;
-      if (quoted !== undefined || line[start] === '"') {
+      if (quoted !== undefined || isQuoted(start)) {
         if (quoted === undefined) start++;
         const stop = closingQuote(line, start);
         quoted = (quoted ?? '') + line.slice(start, stop).replaceAll('""', '"');

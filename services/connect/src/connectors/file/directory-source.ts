@@ -1,6 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import type { Stats } from 'node:fs';
-import { readdir, stat } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { join, sep } from 'node:path';
 import { type SourceConnector, type SourceContext, type SourceItem, source } from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
@@ -10,9 +9,10 @@ import { javaPattern } from '../../data/java-regex.ts';
 import { parseJson } from '../../data/json.ts';
 import { problemOf } from '../../data/values.ts';
 import { CsvParser, csvSettings } from './csv.ts';
-import { fileGaps } from './file-gaps.ts';
-import { type Line, textSettings } from './lines.ts';
-import { isForbidden, TextFile, unlessMissing, versionOf } from './text-file.ts';
+import { fileGaps, stopOrReport } from './file-gaps.ts';
+import { type FileStats, isForbidden, statsOf, versionOf } from './file-stats.ts';
+import { encodingProblem, type Line, textSettings } from './lines.ts';
+import { checkOffset, TextFile } from './text-file.ts';
 
 const settings = {
   'input.path': { type: 'string', required: true, doc: 'The directory to read. Its subdirectories are not read.' },
@@ -114,11 +114,11 @@ async function list(directory: string): Promise<{ names: string[]; paths: Map<st
 }
 
 /** Returns the file's status if it is due to be read, and notes that version as seen. */
-async function changedStats(progress: Progress, { clock, config }: Context): Promise<Stats | undefined> {
+async function changedStats(progress: Progress, { clock, config }: Context): Promise<FileStats | undefined> {
   const pauseMs = Number(progress.offset?.position ?? 0) / comparedBytesPerMs;
   if (progress.readAtMs !== undefined && clock.monotonicMs() < progress.readAtMs + pauseMs) return undefined;
-  const stats = await stat(progress.path).catch(unlessMissing);
-  if (!stats?.isFile()) return undefined;
+  const stats = await statsOf(progress.path);
+  if (!stats?.isFile) return undefined;
   const version = versionOf(stats);
   const previous = progress.seen?.version === version ? progress.seen : undefined;
   const atMs = previous?.atMs ?? Math.min(clock.wallMs(), stats.ctimeMs);
@@ -128,7 +128,7 @@ async function changedStats(progress: Progress, { clock, config }: Context): Pro
   return stats;
 }
 
-async function* readChanges(progress: Progress, stats: Stats, context: Context): AsyncIterable<SourceItem[]> {
+async function* readChanges(progress: Progress, stats: FileStats, context: Context): AsyncIterable<SourceItem[]> {
   const { clock, warnings } = context;
   const seen = progress.seen as NonNullable<Progress['seen']>;
   const place = progress.partition.filename;
@@ -169,6 +169,8 @@ class RowReader {
   /** The number of lines that were read, and of those before the current row. */
   #line = 0;
   #linesBeforeRow = 0;
+  /** The rows that end before this position have been sent. */
+  #sentBytes = 0;
 
   constructor(file: TextFile, progress: Progress, context: Context) {
     const { format } = context.config;
@@ -193,9 +195,22 @@ class RowReader {
       this.#line = Number(offset.line ?? 0);
       return;
     }
+    this.#csv &&= new CsvParser(this.#context.config);
+    const stored = checkOffset(offset);
+    const isContinued = stored.__crc !== undefined && (await this.#file.resume(stored));
+    await this.#file.resume({ position: 0 });
+    if (isContinued) {
+      const place = `${partition.filename}, line ${Number(offset.line ?? 0) + 1}`;
+      const problem =
+        `the line was sent when it ended at byte ${stored.position}, and has become longer, so the last record of ` +
+        "this file is wrong. Discard it. Then set 'errors.tolerance=all' to continue with the whole line, or rename " +
+        "the file to send all its rows again. Raise 'file.complete.ms' to prevent this";
+      stopOrReport(this.#context, { ...fileGaps.splitLine, place }, problem);
+      this.#sentBytes = stored.position;
+      return;
+    }
     this.#context.log.warn(partition, 'the file was truncated or replaced, and is read from its beginning');
     this.#progress.offset = undefined;
-    this.#csv &&= new CsvParser(this.#context.config);
   }
 
   *polls(lines: readonly Line[]): Iterable<SourceItem[]> {
@@ -205,6 +220,11 @@ class RowReader {
       if (this.isAbandoned) break;
       if (!this.#csv?.isInRow) this.#linesBeforeRow = this.#line;
       this.#line++;
+      if (line.end <= this.#sentBytes) {
+        if (problemOf(() => this.#parse(line)) !== undefined) this.#csv?.reset();
+        continue;
+      }
+      const followsQuote = this.#csv?.hasStrayQuote;
       try {
         if (this.#line === 1 && !this.#progress.offset?.position) this.#checkBeginning(lines);
         const value = this.#parse(line);
@@ -212,8 +232,8 @@ class RowReader {
         poll.push({ partition, offset: this.#advance(line), value, valueSchema: this.#csv?.schema });
       } catch (error) {
         if (!(error instanceof DataError)) throw error;
-        // The rows before the invalid one are written even if the task fails.
-        yield poll.splice(0);
+        // The rows before the invalid one are written even if the task fails, unless the last may be its beginning.
+        yield poll.splice(0, poll.length - (followsQuote ? 1 : 0));
         this.#report(error.message);
         if (!this.isAbandoned) poll.push({ partition, offset: this.#advance(line) });
       }
@@ -242,7 +262,7 @@ class RowReader {
 
   #parse({ text, isMalformed, ending }: Line): unknown {
     if (text === undefined) throw new DataError('the line exceeds line.max.bytes');
-    if (isMalformed) throw new DataError("the text is not UTF-8: set 'encoding', for example to windows-1252");
+    if (isMalformed) throw new DataError(encodingProblem);
     if (this.#lacksHeader && text.includes('\0')) throw new DataError("the file is binary, or needs 'encoding'");
     if (this.#csv !== undefined) return this.#csv.parse(text, ending);
     return text.trim() === '' ? undefined : parseJson(text);

@@ -1,6 +1,9 @@
+import type { SourceContext } from '../../api/connector.ts';
+import { DataError } from '../../api/errors.ts';
 import type { Gap } from '../../api/warnings.ts';
 
 type Cause = Omit<Gap, 'place'>;
+type Reporters = Pick<SourceContext<unknown>, 'errors' | 'warnings'>;
 
 const manual = (text: string): Cause['steps'] => [{ kind: 'manual', text }];
 
@@ -10,7 +13,7 @@ export const fileGaps = {
     id: 'missing-file',
     message: 'a file is gone, so later lines of it and the files that followed it may be missing',
     steps: manual(
-      'Keep rotated files for longer than the connector may be stopped. If they move to another directory, set ' +
+      'Keep rotated files for longer than the connector may be stopped. If they leave the directory, set ' +
         "'rotate.directory'. Load the missing lines with a second connector.",
     ),
   },
@@ -18,12 +21,12 @@ export const fileGaps = {
     id: 'overwritten-file',
     message: 'a file was truncated or replaced and has no rotated copy, so the lines after the offset may be missing',
     steps: manual(
-      "Rotate the file instead of truncating it. If copies go to another directory, set 'rotate.directory'.",
+      "Rotate the file instead of truncating it. If copies leave the log's directory, set 'rotate.directory'.",
     ),
   },
   unreadable: {
     id: 'unreadable-file',
-    message: 'a file cannot be read',
+    message: 'a file that cannot be read is skipped because of errors.tolerance=all',
     steps: manual(
       "Give the worker's user access to the file, and compress rotated files only with gzip. Load the missing lines " +
         'with a second connector.',
@@ -41,13 +44,8 @@ export const fileGaps = {
   },
   splitLine: {
     id: 'split-line',
-    message: 'a line of a rotated file became two records, because its writer paused inside of it',
-    steps: manual("Raise 'file.complete.ms'."),
-  },
-  invalidBytes: {
-    id: 'invalid-bytes',
-    message: 'bytes that are not UTF-8 are replaced with U+FFFD',
-    steps: manual("Set 'encoding' to the character set of the file."),
+    message: 'a record has only the beginning of its line, because the writer of the file paused inside of it',
+    steps: manual("Discard that record, and raise 'file.complete.ms'."),
   },
   skipped: {
     id: 'skipped-line',
@@ -55,3 +53,14 @@ export const fileGaps = {
     steps: manual('Correct the lines or the settings, and load the lines again.'),
   },
 } as const satisfies Record<string, Cause>;
+
+/** Fails the task, unless `errors.tolerance=all` turns the problem into a gap. */
+export function stopOrReport({ errors, warnings }: Reporters, gap: Gap, problem: string): void {
+  errors.report(new DataError(`${gap.place}: ${problem}`));
+  warnings?.reportGap(gap);
+}
+
+export function reportUnreadable(context: Reporters, place: string, reason: string): void {
+  const remedy = "make it readable as plain text or gzip under the same name, or set 'errors.tolerance=all' to skip it";
+  stopOrReport(context, { ...fileGaps.unreadable, place: `${place}: ${reason}` }, remedy);
+}

@@ -10,7 +10,6 @@ const bufferBytes = 1_048_576;
 
 /** Appends the value of each record to a file as one line. */
 export const FileStreamSink: SinkConnector = sink({
-  defaults: { 'flush.keeps.records': 'false' },
   config: {
     file: { type: 'string', doc: "The file to append to. The default is the worker's standard output." },
     format: {

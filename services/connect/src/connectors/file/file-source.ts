@@ -1,11 +1,11 @@
 import process from 'node:process';
 import { PassThrough } from 'node:stream';
 import { type SourceConnector, type SourceItem, source } from '../../api/connector.ts';
-import { DataError } from '../../api/errors.ts';
+import type { SourceFields } from '../../api/record.ts';
 import type { Schema } from '../../data/schema.ts';
-import { fileGaps } from './file-gaps.ts';
+import { fileGaps, stopOrReport } from './file-gaps.ts';
 import { type Chunk, follow, rotationSettings } from './follow.ts';
-import { LineSplitter, type TextConfig, textSettings } from './lines.ts';
+import { encodingProblem, type Line, LineSplitter, type TextConfig, textSettings } from './lines.ts';
 
 const valueSchema: Schema = { type: 'string' };
 
@@ -20,39 +20,46 @@ export const FileStreamSource: SourceConnector = source({
   },
   supportsExactlyOnce: ({ file }) => Boolean(file),
   async *read(context) {
-    const { config, offsets, errors, warnings, signal } = context;
+    const { config, offsets, signal } = context;
     const partition = { filename: config.file || 'standard input' };
     const chunks = config.file ? follow(config.file, offsets.get(partition), context) : readInput(config, signal);
-    // A file with the wrong encoding has invalid bytes in many lines, so only the first of each file is reported.
-    let lastInvalid: { readonly name: string; readonly end: number } | undefined;
     for await (const chunk of chunks) {
       if ('offset' in chunk) {
         yield [{ partition, offset: chunk.offset }];
         continue;
       }
       const { lines, name, offsetAt } = chunk;
-      const poll: SourceItem[] = [];
-      for (const line of lines) {
-        const { text: value, isMalformed, end } = line;
-        if (isMalformed) {
-          if (lastInvalid?.name !== name || end <= lastInvalid.end)
-            warnings?.reportGap({ ...fileGaps.invalidBytes, place: `${name}, first in the line before byte ${end}` });
-          lastInvalid = { name, end };
+      for (let next = 0; next < lines.length; ) {
+        const poll = recordsOf(lines.slice(next, next + config['batch.size']), partition, offsetAt);
+        next += poll.length;
+        if (poll.length > 0) {
+          yield poll;
+          continue;
         }
-        if (value === undefined || poll.length === config['batch.size']) yield poll.splice(0);
-        const offset = offsetAt?.(line);
-        if (value !== undefined) poll.push(offset ? { partition, offset, value, valueSchema } : { value, valueSchema });
-        else {
-          const problem = `the line before byte ${end} of ${name} exceeds line.max.bytes`;
-          errors.report(new DataError(problem));
-          warnings?.reportGap({ ...fileGaps.skipped, place: problem });
-          if (offset) poll.push({ partition, offset });
-        }
+        const line = lines[next++] as Line;
+        const place = `${name}, the line before byte ${line.end}`;
+        const problem = line.isMalformed ? encodingProblem : "it exceeds 'line.max.bytes': raise that setting";
+        stopOrReport(context, { ...fileGaps.skipped, place }, problem);
+        if (offsetAt) yield [{ partition, offset: offsetAt(line) }];
       }
-      yield poll;
     }
   },
 });
+
+/** Returns the records of the lines before the first invalid one. */
+function recordsOf(
+  lines: readonly Line[],
+  partition: SourceFields,
+  offsetAt: ((line: Line) => SourceFields) | undefined,
+): SourceItem[] {
+  const records: SourceItem[] = [];
+  for (const line of lines) {
+    const { text: value } = line;
+    if (value === undefined || line.isMalformed) break;
+    records.push(offsetAt ? { partition, offset: offsetAt(line), value, valueSchema } : { value, valueSchema });
+  }
+  return records;
+}
 
 async function* readInput(config: TextConfig, signal: AbortSignal): AsyncIterable<Chunk> {
   const splitter = new LineSplitter(config);

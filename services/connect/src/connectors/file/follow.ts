@@ -1,24 +1,16 @@
-import type { Stats } from 'node:fs';
-import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { SourceContext } from '../../api/connector.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import type { SourceFields } from '../../api/record.ts';
-import { fileGaps } from './file-gaps.ts';
+import { javaPattern } from '../../data/java-regex.ts';
+import { problemOf } from '../../data/values.ts';
+import { fileGaps, reportUnreadable, stopOrReport } from './file-gaps.ts';
+import { type FileStats, statsOf, versionOf } from './file-stats.ts';
 import { GzipFile } from './gzip-file.ts';
-import { decodeLedger, type Entry, encodeLedger, rotatedMax } from './ledger.ts';
+import { decodeLedger, type Entry, encodeLedger, hasIdentityOf, rotatedMax } from './ledger.ts';
 import type { Line, TextConfig } from './lines.ts';
 import { LogFiles, placeOf } from './log-files.ts';
-import { birthOf } from './rotated-files.ts';
-import {
-  checkOffset,
-  digestOf,
-  type FileOffset,
-  headBytes,
-  type LineFile,
-  unlessMissing,
-  versionOf,
-} from './text-file.ts';
+import { checkOffset, digestOf, type FileOffset, headBytes, type LineFile } from './text-file.ts';
 
 export const rotationSettings = {
   'rotate.wait.ms': {
@@ -29,7 +21,12 @@ export const rotationSettings = {
   },
   'rotate.directory': {
     type: 'string',
-    doc: "A further directory with rotated files, such as logrotate's `olddir`. It may be relative to the file's.",
+    doc: "A directory with rotated files outside of the file's own. It may be relative to that.",
+  },
+  'rotate.file.pattern': {
+    type: 'string',
+    refuse: (pattern) => problemOf(() => javaPattern(pattern)),
+    doc: 'A regular expression for the names of further rotated files, or `none`. It settles doubts about neighbours.',
   },
   'file.complete.ms': {
     type: 'long',
@@ -48,10 +45,12 @@ const turnMs = 1_000;
 const awayMs = 3_000;
 /** While the log grows, the directory is listed at this interval even if nothing points to a rotation. */
 const listMs = 60_000;
+/** A log that stands still may have been continued in another file, which is checked at this interval. */
+const seriesMs = 2_000;
 
 type Context = Pick<
   SourceContext<TextConfig & PluginConfig<typeof rotationSettings>>,
-  'config' | 'log' | 'clock' | 'warnings' | 'requestCommit'
+  'config' | 'log' | 'clock' | 'warnings' | 'errors' | 'requestCommit'
 >;
 
 /** Lines of one file, or an offset that has changed without a line. */
@@ -82,11 +81,12 @@ class Follower {
   #mayDiffer = true;
   #needsUpdate = true;
   /** What the path led to at the last look, and at the last update. */
-  #seen: Stats | undefined;
-  #updated: { readonly stats: Stats | undefined; readonly atMs: number } | undefined;
+  #seen: FileStats | undefined;
+  #updated: { readonly stats: FileStats | undefined; readonly atMs: number } | undefined;
   #lookedMs = -Infinity;
   /** The last time at which the path led to the open log. */
   #foundMs = -Infinity;
+  #seriesCheckedMs = -Infinity;
 
   constructor(path: string, files: LogFiles, context: Context, from: SourceFields | undefined) {
     this.#path = path;
@@ -117,20 +117,27 @@ class Follower {
     const { clock } = this.#context;
     const wasAway = clock.monotonicMs() - this.#lookedMs > awayMs;
     for (let attempt = 0; ; attempt++) {
-      const stats = await stat(this.#path).catch(unlessMissing);
+      const { current } = this.#files;
+      let stats = await statsOf(current);
+      const isStill = stats?.ctimeMs === this.#seen?.ctimeMs;
       this.#seen = stats;
       this.#lookedMs = clock.monotonicMs();
+      if (isStill && this.#lookedMs - this.#seriesCheckedMs >= seriesMs) {
+        this.#seriesCheckedMs = this.#lookedMs;
+        this.#needsUpdate ||= await this.#files.series.mayBegin(this.#path, stats);
+      }
       if (!this.#needsUpdate && !this.#mayBeRotated(stats, wasAway)) return;
       this.#needsUpdate = !(await this.#files.update(wasAway));
+      if (this.#files.current !== current) this.#seen = stats = await statsOf(this.#files.current);
       this.#updated = { stats, atMs: clock.monotonicMs() };
-      if (stats?.ino === this.#files.ledger.log.ino) this.#foundMs = clock.monotonicMs();
+      if (stats && hasIdentityOf(this.#files.ledger.log, stats)) this.#foundMs = clock.monotonicMs();
       this.#mayDiffer = true;
       if (!this.#needsUpdate) return;
       if (attempt > 2) await clock.sleep(pollMs);
     }
   }
 
-  #mayBeRotated(stats: Stats | undefined, wasAway: boolean): boolean {
+  #mayBeRotated(stats: FileStats | undefined, wasAway: boolean): boolean {
     const { stats: before, atMs = 0 } = this.#updated ?? {};
     const { ino, offset } = this.#files.ledger.log;
     const nowMs = this.#context.clock.monotonicMs();
@@ -158,6 +165,8 @@ class Follower {
   }
 
   async *#read(entry: Entry, file: LineFile): AsyncGenerator<Chunk, boolean> {
+    // A busy writer of a rotated file must not keep the task from the newer ones.
+    const size = entry === this.#files.ledger.log || file instanceof GzipFile ? Infinity : (await file.stat()).size;
     for (;;) {
       const lines = await file.read();
       if (lines === undefined) {
@@ -166,19 +175,22 @@ class Follower {
         return false;
       }
       if (lines.length === 0) return true;
-      if (entry.isCut && lines[0]?.text !== '')
-        this.#context.warnings?.reportGap({ ...fileGaps.splitLine, place: placeOf(entry) });
+      if (entry.isCut && lines[0]?.text !== '') {
+        const problem =
+          'the line before this position was sent when it was incomplete, so its record is wrong: discard it, and ' +
+          "set 'errors.tolerance=all' until the task has passed the line. Raise 'file.complete.ms' to prevent this";
+        stopOrReport(this.#context, { ...fileGaps.splitLine, place: placeOf(entry) }, problem);
+      }
       entry.isCut = false;
       yield this.#chunkOf(entry, file, lines);
       if (this.#context.clock.monotonicMs() - this.#lookedMs >= turnMs) return false;
-      // A busy writer of a rotated file must not keep the task from the newer ones.
-      if (entry !== this.#files.ledger.log && file.hasCaughtUp) return true;
+      if ((lines.at(-1) as Line).end >= size) return true;
     }
   }
 
   /** Ends a rotated file that is quiet. Returns whether newer files should wait for its last line. */
   async *#settle(entry: Entry, file: LineFile): AsyncGenerator<Chunk, boolean> {
-    const { config, clock, warnings } = this.#context;
+    const { config, clock } = this.#context;
     const { ledger, hasBacklog } = this.#files;
     const stats = await file.stat();
     const { size } = stats;
@@ -190,7 +202,7 @@ class Follower {
     if (entry.waiting.size !== size) Object.assign(entry.waiting, { changedMs: nowMs, size });
     const isGzip = file instanceof GzipFile;
     // A file that is younger than the log is a copy, which has no writer.
-    const isCopy = isGzip || (ledger.log.birthtimeMs > 0 && birthOf(stats) > ledger.log.birthtimeMs);
+    const isCopy = isGzip || (ledger.log.birthtimeMs > 0 && stats.birthtimeMs > ledger.log.birthtimeMs);
     if (isNewest && !isCopy) {
       entry.waiting = undefined;
       return false;
@@ -207,8 +219,7 @@ class Follower {
     const last = file.hasPartialLine ? file.end() : [];
     if (last.length > 0) yield this.#chunkOf(entry, file, last);
     entry.isCut ||= last.length > 0;
-    if (isGzip && file.damage)
-      warnings?.reportGap({ ...fileGaps.unreadable, place: `${placeOf(entry)}: ${file.damage}` });
+    if (isGzip && file.damage) reportUnreadable(this.#context, placeOf(entry), file.damage);
     if (!isOver) return false;
     await this.#files.finish(entry, stats);
     this.#mayDiffer = true;
@@ -217,8 +228,13 @@ class Follower {
 
   #chunkOf(entry: Entry, file: LineFile, lines: readonly Line[]): Chunk {
     entry.mtimeMs = file.modifiedMs ?? entry.mtimeMs;
-    const ledger = encodeLedger(this.#files.ledger, entry, this.#path);
-    const offsetAt = (line: Line): SourceFields => withLedger(file.offsetAt(line), ledger);
+    const __files = encodeLedger(this.#files.ledger, entry, this.#path);
+    const offsetAt = ({ end, checksum }: Line): SourceFields => ({
+      position: end,
+      __head: file.digestAt(end),
+      __crc: checksum,
+      __files,
+    });
     const last = lines.at(-1) as Line;
     entry.offset = file.offsetAt(last);
     this.#yielded = offsetAt(last);

@@ -1,9 +1,9 @@
-import type { Stats } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { pipeline } from 'node:stream';
 import { crc32, createGunzip, type Gunzip } from 'node:zlib';
+import { type FileStats, statsOfOpen, unlessMissing } from './file-stats.ts';
 import { type Line, LineSplitter, type Prefix, type SplitConfig } from './lines.ts';
-import { chunkBytes, digestOf, type FileOffset, headBytes, type LineFile, unlessMissing } from './text-file.ts';
+import { chunkBytes, digestOf, type FileOffset, headBytes, type LineFile } from './text-file.ts';
 
 /** Reads the lines of a compressed file. Its offsets are those of the original. */
 export class GzipFile implements LineFile {
@@ -34,7 +34,8 @@ export class GzipFile implements LineFile {
   /** The trailer has the original's CRC-32, and its size modulo 4 GiB. */
   async trailer(): Promise<Prefix> {
     const { size } = await this.stat();
-    const { buffer } = await this.#handle.read(Buffer.alloc(8), 0, 8, Math.max(0, size - 8));
+    const buffer = Buffer.alloc(8);
+    await this.#handle.read(buffer, 0, 8, Math.max(0, size - 8)).catch(unlessMissing);
     return { checksum: buffer.readUInt32LE(0), end: buffer.readUInt32LE(4) };
   }
 
@@ -48,7 +49,7 @@ export class GzipFile implements LineFile {
       this.#rest = bytes.subarray(position - at);
       at += bytes.length;
       const isHeadComplete = at >= Math.min(position, headBytes);
-      if (isHeadComplete && digest !== undefined && digest !== this.#digestAt(position)) return false;
+      if (isHeadComplete && digest !== undefined && digest !== this.digestAt(position)) return false;
     }
     this.#splitter = new LineSplitter(this.#config, position, position > 0 ? this.#head : undefined, checksum);
     return (stored ?? checksum) === checksum;
@@ -73,11 +74,11 @@ export class GzipFile implements LineFile {
   }
 
   offsetAt({ end, checksum }: Prefix): FileOffset {
-    return { position: end, __head: this.#digestAt(end), __crc: checksum };
+    return { position: end, __head: this.digestAt(end), __crc: checksum };
   }
 
-  stat(): Promise<Stats> {
-    return this.#handle.stat();
+  stat(): Promise<FileStats> {
+    return statsOfOpen(this.#handle);
   }
 
   close(): Promise<void> {
@@ -85,7 +86,12 @@ export class GzipFile implements LineFile {
     return this.#handle.close();
   }
 
-  #digestAt(position: number): string {
+  async head(): Promise<Buffer> {
+    while (this.#head.length < headBytes) if ((await this.#next()) === undefined) break;
+    return this.#head;
+  }
+
+  digestAt(position: number): string {
     if (position < headBytes) return digestOf(this.#head.subarray(0, position));
     this.#digest ||= digestOf(this.#head);
     return this.#digest;
@@ -104,7 +110,7 @@ export class GzipFile implements LineFile {
       return bytes;
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
-      if (!code?.startsWith('Z_')) throw error;
+      if (!code?.startsWith('Z_')) unlessMissing(error as NodeJS.ErrnoException);
       this.damage = message;
       return undefined;
     }

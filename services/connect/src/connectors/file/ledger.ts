@@ -1,7 +1,6 @@
-import type { Stats } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import type { SourceFields } from '../../api/record.ts';
-import { birthOf } from './rotated-files.ts';
+import type { FileStats } from './file-stats.ts';
 import { checkOffset, type FileOffset, type LineFile } from './text-file.ts';
 
 /** Bounds the size of an offset, and the number of open files. */
@@ -13,7 +12,8 @@ export interface Entry {
   path: string;
   /** Where reading continues. Undefined for a file that is left out. */
   offset: FileOffset | undefined;
-  ino: number;
+  /** A stored `number` may be rounded. 0 stands for a file that does not exist yet. */
+  ino: bigint | number;
   birthtimeMs: number;
   mtimeMs: number;
   /** The size at which a rotated file was complete and quiet. Undefined while it is followed. */
@@ -21,13 +21,15 @@ export interface Entry {
   /** The rest is not stored. */
   file?: LineFile | undefined;
   /** The copy that remains on the disk of an open file that was deleted. */
-  copy?: Stats | undefined;
+  copy?: FileStats | undefined;
   /** Set if the inode no longer has the content that was read. */
   isOverwritten?: boolean;
   /** When the task began to wait for late lines, and when it last saw the file change. */
   waiting?: { readonly sinceMs: number; changedMs: number; size: number } | undefined;
   /** Whether a last line without a line break has been sent. */
   isCut?: boolean;
+  /** Whether the subdirectories have been searched for the file. */
+  isSought?: boolean;
 }
 
 /** The state of a task. Each offset contains all of it, so that a transaction can end after any line. */
@@ -40,19 +42,26 @@ export interface Ledger {
   log: Entry;
 }
 
-type StoredEntry = [string, number, number, number, number | null, number?, (string | null)?, (number | null)?];
+type StoredEntry = [string, number | string, number, number, number | null, ...StoredOffset];
+type StoredOffset = [number?, (string | null)?, (number | null)?];
 
-export function newEntry(path: string, stats: Stats | undefined): Entry {
+/** Whether the task has read the entry's file, or will. Other entries only keep a file from looking new. */
+export function isOwn({ offset, finalSize }: Entry): boolean {
+  return offset?.__crc !== undefined || finalSize === undefined;
+}
+
+export function newEntry(path: string, stats: FileStats | undefined): Entry {
   return { path, offset: { position: 0 }, ...identityOf(stats), finalSize: undefined };
 }
 
-export function identityOf(stats: Stats | undefined): Pick<Entry, 'ino' | 'birthtimeMs' | 'mtimeMs'> {
-  return { ino: stats?.ino ?? 0, birthtimeMs: stats ? birthOf(stats) : 0, mtimeMs: stats?.mtimeMs ?? 0 };
+export function identityOf(stats: FileStats | undefined): Pick<Entry, 'ino' | 'birthtimeMs' | 'mtimeMs'> {
+  return { ino: stats?.ino ?? 0, birthtimeMs: stats?.birthtimeMs ?? 0, mtimeMs: stats?.mtimeMs ?? 0 };
 }
 
 /** Inode numbers are reused at once, so the time of birth must match too if it is known. */
-export function hasIdentityOf({ ino, birthtimeMs }: Entry, stats: Stats): boolean {
-  return ino === stats.ino && (birthtimeMs === birthOf(stats) || birthtimeMs === 0 || birthOf(stats) === 0);
+export function hasIdentityOf({ ino, birthtimeMs }: Entry, stats: FileStats): boolean {
+  const isSame = ino === (typeof ino === 'number' ? Number(stats.ino) : stats.ino);
+  return isSame && (birthtimeMs === stats.birthtimeMs || birthtimeMs === 0 || stats.birthtimeMs === 0);
 }
 
 /**
@@ -62,7 +71,8 @@ export function hasIdentityOf({ ino, birthtimeMs }: Entry, stats: Stats): boolea
 export function encodeLedger({ sinceMs, rotated, log }: Ledger, current: Entry, path: string): string {
   const entries = [...rotated, log];
   const stored = entries.map((entry): StoredEntry => {
-    const { ino, birthtimeMs, mtimeMs, finalSize = null, offset } = entry;
+    const { birthtimeMs, mtimeMs, finalSize = null, offset } = entry;
+    const ino = typeof entry.ino === 'bigint' && entry.ino >= 2 ** 53 ? `${entry.ino}` : Number(entry.ino);
     const name = relative(dirname(path), entry.path);
     if (entry === current || offset === undefined) return [name, ino, birthtimeMs, mtimeMs, finalSize];
     return [name, ino, birthtimeMs, mtimeMs, finalSize, offset.position, offset.__head ?? null, offset.__crc ?? null];
@@ -80,7 +90,7 @@ export function decodeLedger(offset: SourceFields | undefined, path: string): Le
     return {
       path: resolve(dirname(path), name),
       offset: index === current ? checkOffset(offset) : own,
-      ino,
+      ino: typeof ino === 'string' ? BigInt(ino) : ino,
       birthtimeMs,
       mtimeMs,
       finalSize: finalSize ?? undefined,

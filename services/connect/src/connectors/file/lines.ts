@@ -1,5 +1,6 @@
 import { isAscii, isUtf8 } from 'node:buffer';
 import { crc32 } from 'node:zlib';
+import { byteOrderMarkOf } from '@naru/config';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import { lineChecksum } from './line-checksum.ts';
 
@@ -37,17 +38,18 @@ export interface Prefix {
 export interface Line extends Prefix {
   /** Undefined if the line exceeds `line.max.bytes`. */
   readonly text: string | undefined;
-  /** Whether invalid bytes were replaced with U+FFFD. */
+  /** Whether the bytes are not text in the encoding. */
   readonly isMalformed: boolean;
   /** The line break, which is empty at the end of the file. */
   readonly ending: string;
 }
 
-const byteOrderMarks = [
-  { encoding: 'UTF-8', mark: Buffer.of(0xef, 0xbb, 0xbf) },
-  { encoding: 'UTF-16LE', mark: Buffer.of(0xff, 0xfe) },
-  { encoding: 'UTF-16BE', mark: Buffer.of(0xfe, 0xff) },
-] as const;
+export const encodingProblem =
+  "the text has another encoding: set 'encoding', for example to windows-1252 or UTF-16LE, or correct the line";
+
+/** In UTF-16, every second byte of Latin, Greek, Cyrillic, Hebrew or Arabic text is one of a few control characters. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: see above
+const misreadUtf16 = /^\0$|^\0?(?:[^\0]\0){3}|^[\0\x03-\x06]?(?:[^\0][\0\x03-\x06])+$/;
 
 /** Fewer zeros than this are part of a line, unless they begin the file. */
 const holeUnitsMin = 8;
@@ -70,7 +72,7 @@ export class LineSplitter {
     this.#checksum = checksum;
     this.#bytesMax = config['line.max.bytes'];
     this.#skipsHoles = config.skipsHoles === true;
-    this.#encoding = markOf(head)?.encoding ?? config.encoding;
+    this.#encoding = byteOrderMarkOf(head)?.encoding ?? config.encoding;
     this.#position = position;
   }
 
@@ -100,26 +102,30 @@ export class LineSplitter {
   }
 
   #split(isAtEnd: boolean): Line[] {
-    const marked = this.#position === 0 ? markOf(this.#rest) : undefined;
+    const marked = this.#position === 0 ? byteOrderMarkOf(this.#rest) : undefined;
     if (marked !== undefined) {
       this.#encoding = marked.encoding;
-      this.#drop(marked.mark.length);
+      this.#drop(marked.length);
     }
+    // An offset that was stored with another encoding can lie inside of a line break.
+    if (this.#position % this.width !== 0 && this.#rest.length > 0) this.#drop(1);
     const bytes = this.#rest;
     const { width } = this;
     // The string has one character for each code unit, so its indexes give positions in the file.
     const units = codeUnits(bytes, this.#encoding);
     const needsDecoding = this.#encoding === 'UTF-8' && !isAscii(bytes);
+    const hasZeros = bytes.includes(0);
+    const needsCheck = needsDecoding || hasZeros || width === 2;
     const lines: Line[] = [];
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     let checksum = this.#checksum;
     let start = 0;
     const add = (stop: number, ending: string, end: number): void => {
-      const first = units.charCodeAt(start) === 0 ? this.#afterHole(units, start) : start;
+      const first = hasZeros ? this.#afterHole(units, start) : start;
       const text = needsDecoding ? bytes.toString('utf8', first, stop) : units.slice(first, stop);
       const isTooLong = this.#isTooLong || (stop - first) * width > this.#bytesMax;
-      const isMalformed =
-        !isTooLong && needsDecoding && text.includes('\ufffd') && !isUtf8(bytes.subarray(start, stop));
+      const isSuspect = needsCheck || (stop > 0 && units.charCodeAt(stop - 1) < 7);
+      const isMalformed = isSuspect && !isTooLong && this.#isMalformed(text, start, stop);
       checksum = lineChecksum(view, start * width, end * width, checksum);
       lines.push({
         text: isTooLong ? undefined : text,
@@ -152,6 +158,12 @@ export class LineSplitter {
     return lines;
   }
 
+  #isMalformed(text: string, start: number, stop: number): boolean {
+    if (this.width === 2) return !text.isWellFormed();
+    if (misreadUtf16.test(text)) return true;
+    return text.includes('\ufffd') && !isUtf8(this.#rest.subarray(start, stop));
+  }
+
   #afterHole(units: string, start: number): number {
     let end = start;
     while (this.#skipsHoles && units.charCodeAt(end) === 0) end++;
@@ -163,10 +175,6 @@ export class LineSplitter {
     this.#rest = count === this.#rest.length ? noBytes : this.#rest.subarray(count);
     this.#position += count;
   }
-}
-
-function markOf(head: Buffer): (typeof byteOrderMarks)[number] | undefined {
-  return byteOrderMarks.find(({ mark }) => mark.equals(head.subarray(0, mark.length)));
 }
 
 function codeUnits(bytes: Buffer, encoding: Encoding): string {

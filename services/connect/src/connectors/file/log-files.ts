@@ -1,36 +1,43 @@
-import type { Stats } from 'node:fs';
-import { stat } from 'node:fs/promises';
-import { resolve } from 'node:path';
-import type { TaskContext } from '../../api/connector.ts';
+import { basename, dirname, join, resolve } from 'node:path';
+import type { SourceContext } from '../../api/connector.ts';
 import { ConnectError } from '../../api/errors.ts';
-import { fileGaps } from './file-gaps.ts';
-import { type Entry, hasIdentityOf, identityOf, type Ledger, newEntry, rotatedMax, shorten } from './ledger.ts';
+import { javaPattern } from '../../data/java-regex.ts';
+import { fileGaps, reportUnreadable } from './file-gaps.ts';
+import { type FileStats, isForbidden, isSameInode, statsOf } from './file-stats.ts';
+import { type Entry, hasIdentityOf, identityOf, isOwn, type Ledger, newEntry, rotatedMax, shorten } from './ledger.ts';
 import type { SplitConfig } from './lines.ts';
-import { isSameInode, listRotated, type RotatedFile, shapeOf, targetOf } from './rotated-files.ts';
-import { type Match, openFile, Survey } from './survey.ts';
-import { type FileOffset, isForbidden, TextFile, unlessMissing } from './text-file.ts';
+import { listRotated, type RotatedFile, targetOf } from './rotated-files.ts';
+import { familyOf, kinshipOf, shapeOf, uncompressed } from './rotated-names.ts';
+import { checkSimilar, search } from './search.ts';
+import { isRefuted, numberOf, Series } from './series.ts';
+import { type Listing, type Match, openFile, Survey, truncationDelayMaxMs } from './survey.ts';
+import { type FileOffset, TextFile } from './text-file.ts';
 
 /** The clock of a file server may differ from the worker's. */
 const clockDifferenceMs = 3_600_000;
 /** A directory that never comes to rest must not stop the task. */
 const repetitionsMax = 10;
 
-export type LogContext = Pick<
-  TaskContext<SplitConfig & { readonly 'rotate.directory': string | undefined }>,
-  'config' | 'log' | 'clock' | 'warnings'
->;
-
-interface Listing {
-  readonly log: RotatedFile | undefined;
-  readonly rotated: readonly RotatedFile[];
+interface LogConfig extends SplitConfig {
+  readonly 'rotate.directory': string | undefined;
+  readonly 'rotate.file.pattern': string | undefined;
+  readonly 'rotate.wait.ms': number;
 }
+
+export type LogContext = Pick<SourceContext<LogConfig>, 'config' | 'log' | 'clock' | 'warnings' | 'errors'>;
 
 /** Keeps a ledger in step with the files on the disk, and opens those that have something to read. */
 export class LogFiles {
   readonly ledger: Ledger;
   /** Whether rotated files wait for room in the ledger. They precede the log. */
   hasBacklog = false;
+  /** The path that the writer uses. It differs from the configured one if the log continues in numbered files. */
+  current: string;
+  readonly series: Series;
   readonly #path: string;
+  readonly #pattern: RegExp | undefined;
+  /** The files of the log that the current update has found under other names. */
+  readonly #found = new Set<string>();
   readonly #context: LogContext;
   /** Whether the ledger has yet to learn which rotated files are older than its offset. */
   #isNew: boolean;
@@ -39,7 +46,11 @@ export class LogFiles {
   /** `from` is a ledger, or the offset of a single file. */
   constructor(path: string, from: Ledger | FileOffset, context: LogContext) {
     this.#path = resolve(path);
+    this.current = this.#path;
     this.#context = context;
+    const { 'rotate.file.pattern': pattern, 'rotate.wait.ms': waitMs } = context.config;
+    this.#pattern = pattern ? javaPattern(pattern).whole : undefined;
+    this.series = new Series(context.clock, pattern ? undefined : waitMs);
     this.#isNew = !('log' in from);
     const log = { ...newEntry(this.#path, undefined), offset: from as FileOffset };
     this.ledger = this.#isNew ? { sinceMs: 0, rotated: [], log } : (from as Ledger);
@@ -50,17 +61,21 @@ export class LogFiles {
    * `wasAway` tells that there has been time for several rotations since the task last looked at the path.
    */
   async update(wasAway: boolean): Promise<boolean> {
-    const listing = await this.#list();
-    if (this.#isNew) await this.#begin(listing);
-    const survey = new Survey(this.ledger, listing.rotated, listing.log, this.#context.config);
-    await survey.run();
+    if (this.#isNew) await this.#begin(await this.#listAround(this.#path));
+    let [listing, survey] = await this.#survey(wasAway);
+    if (await this.#search(listing, survey, wasAway)) [listing, survey] = await this.#survey(wasAway);
     // A file that is renamed during a listing may be absent from it.
     if (namesOf(await this.#list()) !== namesOf(listing) && ++this.#repetitions < repetitionsMax) return false;
     this.#repetitions = 0;
     this.#isNew = false;
     // The directory may be on a volume that is not mounted yet.
     if (survey.files.length === 0 && this.ledger.log.file === undefined) return true;
+    await this.#checkNames(listing, survey, wasAway);
+    // The file that seems to be lost may be one of these, so the task stops before it reports a loss.
+    for (const { path, format } of survey.unread)
+      if (format === 'other') reportUnreadable(this.#context, path, 'it is not compressed with gzip');
     this.#reportLosses(survey, wasAway);
+    this.#found.clear();
     for (const [entry, file] of await this.#apply(survey)) {
       const needsOpening = entry.file === undefined && entry.finalSize === undefined;
       if (needsOpening && !(await this.#open(entry, file))) return false;
@@ -69,7 +84,7 @@ export class LogFiles {
   }
 
   /** Closes a rotated file that has been read completely. If it grows after all, a later `update` opens it again. */
-  async finish(entry: Entry, stats: Stats): Promise<void> {
+  async finish(entry: Entry, stats: FileStats): Promise<void> {
     const { size, mtimeMs } = entry.copy ?? stats;
     entry.finalSize = size;
     entry.mtimeMs = mtimeMs;
@@ -81,27 +96,94 @@ export class LogFiles {
     for (const entry of [...this.ledger.rotated, this.ledger.log]) await close(entry);
   }
 
+  async #survey(wasAway: boolean): Promise<[Listing, Survey]> {
+    const listing = await this.#list();
+    const survey = new Survey(this.ledger, listing, this.#context.config, wasAway);
+    await survey.run();
+    return [listing, survey];
+  }
+
+  /** Returns whether it has found files of the log that the listing did not take for such. */
+  async #search({ path, rotated }: Listing, survey: Survey, wasAway: boolean): Promise<boolean> {
+    const { log } = this.ledger;
+    const followed = [...this.ledger.rotated, log].filter((entry) => entry.finalSize === undefined && entry.ino !== 0);
+    const lost = followed.filter((entry) => survey.matches.get(entry)?.kind !== 'same' && (wasAway || !entry.isSought));
+    const hasNoTrace = lost.some((entry) => !survey.matches.has(entry)) || (await survey.isInconclusive());
+    const found = followed.flatMap((entry) => survey.matches.get(entry)?.file.path ?? []);
+    if (lost.length > 0 || hasNoTrace) {
+      const sinceMs = Math.min(log.mtimeMs || Infinity, ...lost.map(({ mtimeMs }) => mtimeMs - truncationDelayMaxMs));
+      found.push(...(await search(path, lost, hasNoTrace ? sinceMs : undefined, this.#context.config)));
+    }
+    for (const entry of lost) entry.isSought = true;
+    const certain = new Set([...rotated.filter((file) => !file.isDoubtful), survey.log].map((file) => file?.path));
+    const others = found.filter((one) => !certain.has(one));
+    for (const one of others) this.#found.add(one);
+    return others.length > 0;
+  }
+
+  /** Files may have come and gone under names of which the task knows only one. */
+  async #checkNames({ path }: Listing, survey: Survey, wasAway: boolean): Promise<void> {
+    const file = survey.matches.get(this.ledger.log)?.file;
+    if (!wasAway || this.#pattern || file === undefined || file === survey.log || survey.log?.path !== path) return;
+    if (kinshipOf(uncompressed(basename(file.path)), basename(path)) !== 'certain')
+      await checkSimilar(path, file, survey.files);
+  }
+
   async #list(): Promise<Listing> {
+    const { ledger } = this;
+    let listing = await this.#listAround(this.#path);
+    const { path } = listing;
+    const filesOf = ({ rotated, log }: Listing): RotatedFile[] => (log ? [...rotated, log] : [...rotated]);
+    const isNumbered = (entry: Entry): boolean => Boolean(numberOf(entry.path, path));
+    this.current = this.#path;
+    if (listing.log !== undefined && listing.log.path !== path) return listing;
+    const first = ledger.rotated.find((entry) => listing.log && hasIdentityOf(entry, listing.log.stats));
+    if (first && isNumbered(ledger.log) && !this.#pattern && isRefuted(path, filesOf(listing))) {
+      this.#context.log.warn({ file: ledger.log.path }, 'the file is another log, and is not read any further');
+      await close(ledger.log);
+      [ledger.log, ledger.rotated] = [first, ledger.rotated.filter((entry) => entry !== first)];
+      listing = await this.#listAround(this.#path);
+    }
+    const series = this.series.of(path, filesOf(listing));
+    for (const file of series) if (file.isDoubtful) this.#found.add(file.path);
+    // In a tick of the file system's clock, a logger can fill one file and begin the next.
+    const newest = series
+      .filter(({ format }) => format === 'plain')
+      .sort(({ stats: a }, { stats: b }) => a.mtimeMs - b.mtimeMs || a.birthtimeMs - b.birthtimeMs)
+      .at(-1);
+    // A logger that renames its files has the youngest one at the path, or is about to create it.
+    const isRenaming = (listing.log?.stats.birthtimeMs ?? 0) > (newest?.stats.birthtimeMs ?? 0) && !first;
+    if (newest !== undefined && newest.path !== path && !isRenaming) this.current = newest.path;
+    return this.current === this.#path ? listing : await this.#listAround(this.current);
+  }
+
+  async #listAround(current: string): Promise<Listing> {
     const { log, rotated } = this.ledger;
-    const [path, stats] = [await targetOf(this.#path), await stat(this.#path).catch(unlessMissing)];
-    if (stats?.isFile() === false)
-      throw new ConnectError(
-        `${this.#path} is not a regular file: name a file, or use DirectorySource for a directory`,
-      );
-    const known = [...rotated, log].map((entry) => entry.path);
+    const path = join(await targetOf(dirname(this.#path)), basename(this.#path));
+    const [target, stats] = [await targetOf(current), await statsOf(current)];
+    if (stats?.isFile === false)
+      throw new ConnectError(`${current} is not a regular file: name a file, or use DirectorySource for a directory`);
+    const isContinued = Boolean(numberOf(log.path, path)) || current !== this.#path;
+    const own = [...rotated.filter(isOwn).map((entry) => entry.path), ...this.#found];
+    // The files that a link will lead to have the names of its earlier targets.
+    const linked = isContinued ? [] : [log.path, target].map((one) => familyOf(one, path));
     const where = {
-      paths: [this.#path, log.path, path] as const,
-      known,
+      log: path,
+      paths: isContinued ? ([path, path, path] as const) : ([this.#path, log.path, target] as const),
+      known: [...rotated, log].map((entry) => entry.path),
+      own: isContinued ? [...own, path, log.path] : own.filter((one) => !linked.includes(familyOf(one, path))),
       directory: this.#context.config['rotate.directory'],
+      pattern: this.#pattern,
     };
     return {
-      log: stats && { path, stats, format: 'plain', shape: shapeOf(path), isDoubtful: false },
+      path,
+      log: stats && { path: target, stats, format: 'plain', shape: shapeOf(target), isDoubtful: false },
       rotated: await listRotated(where, stats),
     };
   }
 
   /** Finds the file of a plain offset. The rotated files before it count as read. */
-  async #begin({ log, rotated }: Listing): Promise<void> {
+  async #begin({ path, log, rotated }: Listing): Promise<void> {
     const { ledger } = this;
     const { config, clock } = this.#context;
     const offset = ledger.log.offset as FileOffset;
@@ -116,7 +198,8 @@ export class LogFiles {
     const nowMs = clock.wallMs();
     ledger.sinceMs = Math.min(nowMs, (own ?? log)?.stats.mtimeMs ?? nowMs) - clockDifferenceMs;
     const split = own === undefined || own === log ? rotated.length : rotated.indexOf(own);
-    const older = rotated.slice(0, split);
+    // Numbered files may turn out to continue the log.
+    const older = rotated.slice(0, split).filter((file) => numberOf(file.path, path) === undefined);
     const files = new Map<Entry, RotatedFile>(
       older.map((file) => [{ ...newEntry(file.path, file.stats), finalSize: file.stats.size }, file]),
     );
@@ -186,6 +269,8 @@ export class LogFiles {
       if (isOfLog && file.format === 'plain') continue;
       add({ ...newEntry(file.path, file.stats), offset: await this.#endOf(file), finalSize: file.stats.size }, file);
     }
+    for (const file of survey.old)
+      add({ ...newEntry(file.path, file.stats), offset: undefined, finalSize: file.stats.size }, file);
     const room = Math.max(1, rotatedMax - entries.filter(({ finalSize }) => finalSize === undefined).length);
     for (const file of unread.slice(0, room)) add(newEntry(file.path, file.stats), file);
     this.hasBacklog = unread.length > room;
@@ -217,24 +302,25 @@ export class LogFiles {
       entry.offset ??= isLog ? { position: 0 } : undefined;
     }
     Object.assign(entry, { path: file.path, ...identityOf(file.stats), isOverwritten: false });
+    entry.isSought &&= kind === 'contained';
   }
 
   /** Returns false if the file is not the expected one. */
   async #open(entry: Entry, found: RotatedFile): Promise<boolean> {
     const isLog = entry === this.ledger.log;
-    const leaveOut = (reason: string): true => {
-      this.#context.warnings?.reportGap({ ...fileGaps.unreadable, place: `${placeOf(entry)}: ${reason}` });
+    const leaveOut = (): true => {
       entry.finalSize = found.stats.size;
       entry.offset = undefined;
       return true;
     };
-    if (found.format === 'other') return leaveOut('it is not compressed with gzip');
+    if (found.format === 'other') return leaveOut();
     try {
       const file = await openFile(found, this.#context.config);
       if (file === undefined) return false;
       entry.file = file;
       const isExpected = isSameInode(await file.stat(), found.stats);
       if (isExpected && (await file.resume(entry.offset as FileOffset, isLog))) {
+        entry.isCut = !isLog && file.isInLine === true;
         if (!isLog) this.#context.log.info({ file: found.path }, 'reading the rest of the rotated file');
         return true;
       }
@@ -245,7 +331,8 @@ export class LogFiles {
       return false;
     } catch (error) {
       if (isLog || !isForbidden(error)) throw error;
-      return leaveOut('permission denied');
+      reportUnreadable(this.#context, placeOf(entry), 'permission denied');
+      return leaveOut();
     }
   }
 }
@@ -261,10 +348,8 @@ function earliestMsOf(files: readonly RotatedFile[]): number {
 }
 
 function namesOf({ log, rotated }: Listing): string {
-  return [log, ...rotated.filter(({ isDoubtful }) => !isDoubtful)]
-    .map((file) => `${file?.path} ${file?.stats.ino}`)
-    .sort()
-    .join();
+  const names = rotated.filter(({ isDoubtful }) => !isDoubtful).map(({ path, stats }) => `${path} ${stats.ino}`);
+  return [log?.path, log?.stats.ino, ...names.sort()].join();
 }
 
 function unlessForbidden(error: unknown): undefined {

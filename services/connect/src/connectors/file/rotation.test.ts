@@ -1,26 +1,30 @@
 // Cases that the schedules of `npm run sim:rotation` do not generate.
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { SourceFields, SourceRecord } from '../../api/record.ts';
 import type { Gap } from '../../api/warnings.ts';
 import { FileStreamSource } from './file-source.ts';
-import { birthOf } from './rotated-files.ts';
+import { type FileStats, statsOf } from './file-stats.ts';
+import { decodeLedger, type Entry, encodeLedger, hasIdentityOf, newEntry } from './ledger.ts';
 
 let directory: string;
 let offset: SourceFields | undefined;
 let gaps: string[];
+let settings: object;
+let values: unknown[];
 let onPoll: (() => unknown) | undefined;
 
 beforeEach(() => {
   directory = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'naru-files-')));
-  [offset, gaps, onPoll] = [undefined, [], undefined];
+  [offset, gaps, onPoll, settings] = [undefined, [], undefined, {}];
   return () => fs.rmSync(directory, { recursive: true });
 });
 
+const tolerant = { 'errors.tolerance': 'all' };
 const at = (name: string): string => join(directory, name);
 const append = (name: string, text: string | Buffer): void => fs.appendFileSync(at(name), text);
 const rename = (from: string, to: string): void => fs.renameSync(at(from), at(to));
@@ -38,14 +42,19 @@ async function run(...changes: (number | (() => void))[]): Promise<unknown[]> {
     else change();
   };
   const context = {
-    config: { ...Object.fromEntries(defaults), file: at('app.log') },
+    config: { ...Object.fromEntries(defaults), file: at('app.log'), ...settings },
+    errors: {
+      report(error: Error) {
+        if (settings !== tolerant) throw error;
+      },
+    },
     offsets: { get: () => offset },
     warnings: { reportGap: ({ id, place }: Gap) => gaps.push(`${id} ${place.replace(`${directory}/`, '')}`) },
     clock: { wallMs: Date.now, monotonicMs: () => nowMs, sleep },
     log: { info() {}, warn() {} },
     requestCommit() {},
   };
-  const values = [];
+  values = [];
   try {
     for await (const poll of FileStreamSource.read(context as never))
       for (const item of poll as SourceRecord[]) {
@@ -129,11 +138,15 @@ it('does not read a backup of the log', async () => {
   expect(await run()).toEqual([]);
 });
 
-it('waits for the rest of a line in a rotated file, and reports a line that it has split', async () => {
+it('waits for the rest of a line in a rotated file, and stops at a line that it has split', async () => {
   const late = (text: string) => () => append('app.log.1', text);
   append('app.log', 'one\n');
-  const values = await run(rotate('t', 'new\n'), 4_000, late('wo\nth'), 6_000, late('ree\n'));
-  expect(values).toEqual(['one', 'two', 'th', 'new', 'ree']);
+  const problem = /app.log.1 .* from byte 10: .* its record is wrong/;
+  await expect(run(rotate('t', 'new\n'), 4_000, late('wo\nth'), 6_000, late('ree\n'))).rejects.toThrow(problem);
+  expect(values).toEqual(['one', 'two', 'th', 'new']);
+  await expect(run()).rejects.toThrow(problem);
+  settings = tolerant;
+  expect(await run()).toEqual(['ree']);
   expect(gaps).toEqual([expect.stringMatching(/^split-line app.log.1 .* from byte 10$/)]);
 });
 
@@ -155,7 +168,19 @@ it('reads a line that follows the quiet time at the next start', async () => {
   expect(await run()).toEqual(['late']);
 });
 
-it('names the files that it cannot read, once', async () => {
+it('stops at a file that it cannot read, until that is unpacked', async () => {
+  append('app.log', 'zero\none\n');
+  await run();
+  fs.rmSync(at('app.log'));
+  append('app.log.1.zst', 'packed');
+  append('app.log', 'three\n');
+  await expect(run()).rejects.toThrow('app.log.1.zst: it is not compressed with gzip');
+  append('app.log.1', 'zero\none\ntwo\n');
+  expect([await run(), gaps]).toEqual([['two', 'three'], []]);
+});
+
+it('skips the files that it cannot read with errors.tolerance=all, and names them once', async () => {
+  settings = tolerant;
   append('app.log', 'one\n');
   await run();
   rename('app.log', 'app.log.3');
@@ -164,7 +189,7 @@ it('names the files that it cannot read, once', async () => {
   append('app.log', 'four\n');
   expect([await run(), await run()]).toEqual([['four'], []]);
   expect(gaps.sort()).toEqual([
-    expect.stringMatching(/^unreadable-file app.log.1.zst .*not compressed with gzip/),
+    expect.stringMatching(/^unreadable-file app.log.1.zst: .*not compressed with gzip/),
     expect.stringMatching(/^unreadable-file app.log.2.gz .*unexpected end/),
   ]);
 });
@@ -175,17 +200,39 @@ it('reads the lines of equal files', async () => {
   rename('app.log', 'app.log.2');
   append('app.log.1', 'alive\n');
   append('app.log', 'alive\nagain\n');
-  const knowsBirths = birthOf(fs.statSync(at('app.log'))) > 0;
+  const knowsBirths = Boolean((await statsOf(at('app.log')))?.birthtimeMs);
   expect(await run()).toEqual(knowsBirths ? ['alive', 'alive', 'again'] : ['alive', 'again']);
   expect(gaps).toEqual([]);
 });
 
-it('skips a hole that is longer than line.max.bytes, and reports invalid bytes', async () => {
+it('skips a hole that is longer than line.max.bytes, and stops at invalid bytes until it has their encoding', async () => {
   append('app.log', Buffer.concat([Buffer.alloc(3_000_000), Buffer.from('one\n\0two\nM\xe4rz\n\xff\n', 'latin1')]));
-  expect(await run()).toEqual(['one', '\0two', 'M\ufffdrz', '\ufffd']);
-  expect(gaps).toEqual(['invalid-bytes app.log, first in the line before byte 3000014']);
-  append('app.log', 'more\n');
-  expect(await run()).toEqual(['more']);
+  await expect(run()).rejects.toThrow(/app.log, the line before byte 3000014: .*'encoding'/);
+  expect(values).toEqual(['one', '\0two']);
+  settings = { encoding: 'ISO-8859-1' };
+  expect([await run(), gaps]).toEqual([['März', 'ÿ'], []]);
+});
+
+it.each([
+  ['UTF-16LE', 'one'],
+  ['UTF-16BE', 'one'],
+  ['UTF-16LE', 'Привет'],
+  ['UTF-16BE', 'Привет'],
+])('stops at %s without a byte-order mark that begins with %s', async (encoding, first) => {
+  const bytes = Buffer.from(`${first}\ntwo\n`, 'utf16le');
+  append('app.log', encoding === 'UTF-16BE' ? bytes.swap16() : bytes);
+  await expect(run()).rejects.toThrow("set 'encoding'");
+  expect(values).toEqual([]);
+  settings = { encoding };
+  expect(await run()).toEqual([first, 'two']);
+});
+
+it('continues in UTF-16 at an offset that was stored with another encoding', async () => {
+  append('app.log', Buffer.from('one\ntwo\n', 'utf16le'));
+  offset = { position: 7 };
+  await expect(run()).rejects.toThrow("set 'encoding'");
+  settings = { encoding: 'UTF-16LE' };
+  expect(await run()).toEqual(['two']);
 });
 
 it('continues in a copy of the directory, which has other inodes', async () => {
@@ -203,8 +250,135 @@ it('continues in a copy of the directory, which has other inodes', async () => {
 it('keeps its offset while the directory is empty, as before a volume is mounted', async () => {
   append('app.log', 'one\ntwo\n');
   await run();
-  rename('app.log', 'away');
-  append('away', 'three\n');
-  expect([await run(), await run(() => rename('away', 'app.log'))]).toEqual([[], ['three']]);
+  const away = `../${basename(directory)}.away`;
+  rename('app.log', away);
+  append(away, 'three\n');
+  expect([await run(), await run(() => rename(away, 'app.log'))]).toEqual([[], ['three']]);
   expect(gaps).toEqual([]);
+});
+
+/** Writes a file in a later tick of the file system's clock. */
+async function write(name: string, text: string | Buffer): Promise<void> {
+  await delay(12);
+  fs.mkdirSync(dirname(at(name)), { recursive: true });
+  append(name, text);
+}
+
+it.each([
+  ['app.log.Nov', 'app.log.Dec', 'app.log.Jan'],
+  ['archive/31.01.2030.txt', 'archive/01.02.2030.txt', 'archive/02.02.2030.txt'],
+  ['2030/01/31/app.log', '2030/02/01/app.log', '2030/02/02/app.log'],
+])('finds its file as %s, and reads the newer files of that kind', async (first, second, third) => {
+  await write(third.replace(/Jan|02(?=\.02|\/app)/, first.includes('Nov') ? 'Oct' : '07'), 'old\n');
+  await write('app.log', 'one\n');
+  await run();
+  await write('app.log', 'two\n');
+  fs.mkdirSync(dirname(at(first)), { recursive: true });
+  rename('app.log', first);
+  await write(second, 'three\n');
+  for (const name of ['worker/app.log', 'worker/app.log.1', 'app-error.log', 'app2.log']) await write(name, 'other\n');
+  await write(third, 'four\n');
+  await write('app.log', 'five\n');
+  expect([await run(), await run(), gaps]).toEqual([['two', 'three', 'four', 'five'], [], []]);
+});
+
+it.each([
+  ['app\\.log\\.\\p{L}+', ['two', 'three']],
+  ['none', ['three']],
+])('stops at a file that may be the next one, until the pattern is %s', async (pattern, expected) => {
+  await write('app.log', 'one\n');
+  await run();
+  rename('app.log', 'app.log.alpha');
+  await write('app.log.beta', 'two\n');
+  await write('app.log', 'three\n');
+  await expect(run()).rejects.toThrow(/app.log.beta may have lines .*'rotate.file.pattern'/);
+  settings = { 'rotate.file.pattern': pattern };
+  expect(await run()).toEqual(expected);
+});
+
+it.each(['renamed', 'copied', 'compressed'])('takes backups for read when the log is %s', async (method) => {
+  const lines = numbers(8).map((number) => `line ${number}`);
+  await write('app.log', `${lines[0]}\n`);
+  for (const day of [1, 2, 3]) {
+    await write('app.log', `${lines[2 * day - 1]}\n${lines[2 * day]}\n`);
+    await run();
+    await write(`app.log.2030010${day}`, fs.readFileSync(at('app.log')));
+  }
+  await write('app.log', `${lines[7]}\n`);
+  const bytes = fs.readFileSync(at('app.log'));
+  if (method === 'renamed') rename('app.log', 'app.log.20300104');
+  else if (method === 'copied') await write('app.log.20300104', bytes);
+  else await write('app.log.1.gz', gzipSync(bytes));
+  fs.writeFileSync(at('app.log'), 'new\n');
+  expect([await run(300_000), await run(), gaps]).toEqual([['line 7', 'new'], [], []]);
+});
+
+describe('a numbered file beside the log', () => {
+  const full = 'x'.repeat(1_000);
+
+  it('is not read if the log is written after it was begun', async () => {
+    await write('app.log', `${full}\n`);
+    await write('app1.log', 'other\n');
+    expect(await run(2_000, () => append('app1.log', 'other\n'))).toEqual([full]);
+    await delay(1_100);
+    append('app.log', 'one\n');
+    expect(await run(() => append('app1.log', 'other\n'), 900_000, 900_000)).toEqual(['one']);
+  });
+
+  it('is left again if the log was only quiet', async () => {
+    await write('app.log', `${full}\n`);
+    await write('app1.log', 'other\n');
+    expect(await run(6_000, 6_000)).toEqual([full, 'other']);
+    await delay(1_100);
+    append('app.log', 'one\n');
+    append('app1.log', 'other\n');
+    expect([await run(6_000), await run(6_000)]).toEqual([['one'], []]);
+  });
+
+  it.each([
+    ['app\\d+\\.log', ['two']],
+    ['none', []],
+  ])('stops the task if it is begun long after the last line, until the pattern is %s', async (pattern, expected) => {
+    await write('app.log', `${full}\n`);
+    await run();
+    await delay(1_100);
+    append('app1.log', 'two\n');
+    await expect(run(6_000, 300_000)).rejects.toThrow(/app1.log may have lines .*'rotate.file.pattern'/);
+    expect(values).toEqual([]);
+    settings = { 'rotate.file.pattern': pattern };
+    expect(await run(6_000, 300_000)).toEqual(expected);
+  });
+});
+
+describe('on a network file system', () => {
+  it('tells inodes apart that are equal as numbers, and accepts one that was stored as a number', async () => {
+    const stats = { ...((await statsOf(directory)) as FileStats), ino: 2n ** 57n + 1n };
+    const log = newEntry(at('app.log'), stats);
+    const __files = encodeLedger({ sinceMs: 0, rotated: [], log }, log, log.path);
+    const restored = (text: string): Entry => decodeLedger({ position: 0, __files: text }, log.path)?.log as Entry;
+    expect(hasIdentityOf(restored(__files), stats)).toBe(true);
+    expect(hasIdentityOf(restored(__files), { ...stats, ino: stats.ino + 1n })).toBe(false);
+    expect(hasIdentityOf(restored(__files.replace(`"${stats.ino}"`, `${Number(stats.ino)}`)), stats)).toBe(true);
+    expect(stats.mtimeMs).toBe(fs.statSync(directory).mtimeMs);
+  });
+
+  it('continues in the copy of an open file that another host has deleted', async () => {
+    append('app.log', 'zero\none\n');
+    await using handle = await fs.promises.open(at('app.log'));
+    const prototype = Object.getPrototypeOf(handle);
+    for (const method of ['stat', 'read']) {
+      const original = prototype[method];
+      const spy = vi.spyOn(prototype, method).mockImplementation(async function (this: typeof handle, ...given) {
+        if (fs.fstatSync(this.fd).nlink === 0) throw Object.assign(new Error('stale'), { code: 'ESTALE' });
+        return await original.apply(this, given);
+      });
+      onTestFinished(() => spy.mockRestore());
+    }
+    const compress = (): void => {
+      append('app.log.1.gz', gzipSync('zero\none\ntwo\n'));
+      fs.rmSync(at('app.log'));
+      append('app.log', 'three\n');
+    };
+    expect([await run(compress), gaps]).toEqual([['zero', 'one', 'two', 'three'], []]);
+  });
 });

@@ -16,6 +16,8 @@ let file: string;
 const stored = new Map<unknown, SourceFields | undefined>();
 const reported: string[] = [];
 const gaps: string[] = [];
+/** With other settings, errors are tolerated. */
+const strict = { 'errors.tolerance': 'none' };
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'naru-files-'));
@@ -32,7 +34,12 @@ function start(connector: SourceConnector, settings: object = {}): (count: numbe
   const context = {
     config: { ...defaults, file, 'input.path': directory, 'poll.interval.ms': 1, ...settings },
     offsets: { get: ({ filename }: SourceFields) => stored.get(filename) },
-    errors: { report: ({ message }: Error) => reported.push(message.replace(`${directory}/`, '')) },
+    errors: {
+      report(error: Error) {
+        if (settings === strict) throw error;
+        reported.push(error.message.replace(`${directory}/`, ''));
+      },
+    },
     clock: taskClock(createNodeRuntime(), new AbortController().signal),
     warnings: {
       reportGap: ({ id, place }: Gap) => gaps.push(`${id} ${place.replace(`${directory}/`, '')}`),
@@ -100,7 +107,9 @@ describe('FileStreamSource', () => {
     expect(await read(1)).toEqual(['two']);
     appendFileSync(file, 'ee\ntoo long\n\n');
     expect(await read(2)).toEqual(['three', '']);
-    expect(reported).toEqual(['the line before byte 24 of app.log exceeds line.max.bytes']);
+    expect(reported).toEqual([
+      expect.stringContaining("app.log, the line before byte 24: it exceeds 'line.max.bytes'"),
+    ]);
   });
 
   it('refuses a directory', async () => {
@@ -162,11 +171,22 @@ describe('DirectorySource', () => {
     expect(gaps).toEqual(['deleted-file a.csv from byte 5']);
   });
 
-  it('does not continue inside of a last line that has become longer', async () => {
-    append('a.csv', 'id\n1');
-    await start(DirectorySource, { 'file.complete.ms': 0 })(1);
-    append('a.csv', '23\n');
-    expect(await start(DirectorySource)(1)).toEqual([{ id: '123' }]);
+  it('stops at a line that has become longer after it was sent', async () => {
+    append('a.csv', 'id,amount\n1,5\n2,10');
+    await start(DirectorySource, { 'file.complete.ms': 0 })(2);
+    append('a.csv', '00\n3,75\n');
+    await expect(start(DirectorySource, strict)(1)).rejects.toThrow(/a.csv, line 3: .* byte 18, .* is wrong/);
+    expect(await start(DirectorySource)(2)).toEqual([
+      { id: '2', amount: '1000' },
+      { id: '3', amount: '75' },
+    ]);
+    expect(gaps).toEqual(['split-line a.csv, line 3']);
+  });
+
+  it('sends no part of a quoted field that spans lines between tabs, until csv.quotes allows it', async () => {
+    append('a.tsv', 'id\tnote\n1\tx\n2\t"y\nz"\n');
+    await expect(start(DirectorySource, strict)(2)).rejects.toThrow('csv.quotes=multiline');
+    expect(await start(DirectorySource, { 'csv.quotes': 'multiline' })(1)).toEqual([{ id: '2', note: 'y\nz' }]);
   });
 
   it('continues in a growing file after a restart, and forgets a deleted file', async () => {

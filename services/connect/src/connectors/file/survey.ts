@@ -1,11 +1,13 @@
+import { isForbidden, isSameInode, isStale } from './file-stats.ts';
 import { GzipFile } from './gzip-file.ts';
-import { type Entry, hasIdentityOf, type Ledger } from './ledger.ts';
+import { type Entry, hasIdentityOf, isOwn, type Ledger } from './ledger.ts';
 import type { SplitConfig } from './lines.ts';
-import { birthOf, isSameInode, type RotatedFile, shapeOf } from './rotated-files.ts';
-import { type FileOffset, headBytes, isForbidden, type LineFile, TextFile } from './text-file.ts';
+import type { RotatedFile } from './rotated-files.ts';
+import { familyOf, hasDate, shapeOf, uncompressed } from './rotated-names.ts';
+import { type FileOffset, headBytes, type LineFile, TextFile } from './text-file.ts';
 
 /** The longest time between the copy of a log and its truncation. */
-const truncationDelayMaxMs = 60_000;
+export const truncationDelayMaxMs = 60_000;
 
 /** A file on the disk that an entry stands for. */
 export interface Match {
@@ -17,6 +19,14 @@ export interface Match {
   readonly kind: 'same' | 'continued' | 'contained';
   /** Whether the entry has read only a first line, which may be a header, or nothing. */
   readonly isAmbiguous?: boolean;
+}
+
+/** The files of a log at one moment. */
+export interface Listing {
+  /** The configured path, in its real directory. */
+  readonly path: string;
+  readonly log: RotatedFile | undefined;
+  readonly rotated: readonly RotatedFile[];
 }
 
 export function openFile(
@@ -31,15 +41,21 @@ export class Survey {
   readonly matches = new Map<Entry, Match>();
   /** Files that only repeat the beginning of a followed one, and whether that is the log. */
   readonly copies = new Map<RotatedFile, boolean>();
+  /** Files from before the offset that have come into view, such as the rest of a directory that was found. */
+  readonly old: RotatedFile[] = [];
   /** Oldest first, and ending with the log if it exists. */
   readonly files: readonly RotatedFile[];
   readonly log: RotatedFile | undefined;
+  readonly #path: string;
+  readonly #wasAway: boolean;
   readonly #ledger: Ledger;
   readonly #entries: readonly Entry[];
   readonly #config: SplitConfig;
   readonly #unclaimed: Set<RotatedFile>;
 
-  constructor(ledger: Ledger, rotated: readonly RotatedFile[], log: RotatedFile | undefined, config: SplitConfig) {
+  constructor(ledger: Ledger, { path, rotated, log }: Listing, config: SplitConfig, wasAway: boolean) {
+    this.#path = path;
+    this.#wasAway = wasAway;
     this.files = log ? [...rotated, log] : rotated;
     this.log = log;
     this.#ledger = ledger;
@@ -50,11 +66,7 @@ export class Survey {
 
   /** The rotated files that nobody has read, oldest first. */
   get unread(): RotatedFile[] {
-    // Names such as `app.1.log` belong to the log if its own files have got such names.
-    const isOwn = (entry: Entry): boolean => entry.offset?.__crc !== undefined || entry.finalSize === undefined;
-    const shapes = new Set([...this.matches].map(([entry, { file }]) => isOwn(entry) && file.shape));
-    for (const path of [this.#ledger.log.path, this.log?.path]) shapes.delete(path !== undefined && shapeOf(path));
-    return [...this.#unclaimed].filter((file) => this.#isNew(file) && (!file.isDoubtful || shapes.has(file.shape)));
+    return [...this.#unclaimed].filter((file) => this.#isNew(file) && !file.isDoubtful);
   }
 
   /** Returns undefined for a mere neighbour, which says nothing about the rotations of the log. */
@@ -65,15 +77,25 @@ export class Survey {
 
   async run(): Promise<void> {
     const { log, rotated } = this.#ledger;
+    for (const entry of this.#entries) if (entry.file && isStale(await entry.file.stat())) entry.isOverwritten = true;
     for (const entry of rotated) await this.#matchInode(entry);
     // A copy may be followed by a truncation at any time, so the log's content is compared after that of the copies.
     await this.#findCopies();
     await this.#matchInode(log);
     for (const entry of this.#unmatched) if (entry.finalSize !== undefined) await this.#matchTime(entry);
     for (const entry of this.#unmatched) await this.#matchCopyOfOpen(entry);
+    await this.#findBackups();
     // The more an entry has read, the less likely it is to take the file of another.
     for (const entry of this.#unmatched.sort((a, b) => positionOf(b) - positionOf(a))) await this.#matchContent(entry);
     await (this.matches.has(log) ? this.#preferCopyOfHeader() : this.#matchAmongCopies());
+    await this.#findOld();
+  }
+
+  /** Whether the log has changed while its entry had too little content to tell a rotation from growth. */
+  async isInconclusive(): Promise<boolean> {
+    const { log } = this.#ledger;
+    if (this.log === undefined || this.log.stats.mtimeMs === log.mtimeMs) return false;
+    return await this.#isInFirstLine(this.log, positionOf(log));
   }
 
   get #unmatched(): Entry[] {
@@ -127,9 +149,9 @@ export class Survey {
       const stats = await original.stat();
       const isLog = isSameInode(stats, this.log?.stats);
       for (const file of candidates) {
-        const bornMs = birthOf(file.stats);
+        const bornMs = file.stats.birthtimeMs;
         // A file that existed before the original has been renamed, and is no copy even if its lines are equal.
-        if (!this.#unclaimed.has(file) || (bornMs > 0 && bornMs <= birthOf(stats))) continue;
+        if (!this.#unclaimed.has(file) || (bornMs > 0 && bornMs <= stats.birthtimeMs)) continue;
         // A file that was begun after the last line of a rotated one is its successor, and may have only a header.
         const isSuccessor = !isLog && (bornMs >= stats.mtimeMs || file.stats.size === 0);
         if (isSuccessor && file.stats.size <= headBytes) continue;
@@ -145,11 +167,85 @@ export class Survey {
       if (entry.file instanceof TextFile && this.matches.has(entry)) await findIn(entry.file);
   }
 
+  /** A file that is the beginning of another one, as a backup is, has no lines of its own. */
+  async #findBackups(): Promise<void> {
+    const backups = [...this.#unclaimed].filter((file) => this.#isNew(file));
+    if (backups.length === 0) return;
+    const own = new Set([...this.matches].map(([entry, { file }]) => entry.offset && file));
+    const originals = this.files.filter((file) => own.has(file) || (backups.includes(file) && !file.isDoubtful));
+    const heads = new Map<RotatedFile, Buffer | undefined>();
+    for (const file of new Set([...backups, ...originals])) heads.set(file, await this.#ask(file, (one) => one.head()));
+    for (const file of backups) {
+      const head = heads.get(file);
+      for (const original of head ? originals : []) {
+        if (original === file || !(own.has(original) || this.#unclaimed.has(original))) continue;
+        if (
+          !heads
+            .get(original)
+            ?.subarray(0, head?.length)
+            .equals(head as Buffer)
+        )
+          continue;
+        if (!(await this.#isBackup(file, head as Buffer, original))) continue;
+        this.#unclaimed.delete(file);
+        if (original !== this.log && !file.isDoubtful) this.copies.set(file, false);
+        break;
+      }
+    }
+  }
+
+  async #isBackup(file: RotatedFile, head: Buffer, original: RotatedFile): Promise<boolean> {
+    // A compressed copy of the log has no valid trailer while it is written.
+    if (original === this.log)
+      return file.format === 'gzip' && (head.length === headBytes ? head[0] !== 0 : file.stats.size < 20);
+    const [bornMs, { birthtimeMs, mtimeMs }] = [file.stats.birthtimeMs, original.stats];
+    const isYounger = original.format === 'plain' && file.format === 'plain' && bornMs > birthtimeMs;
+    const match = this.matches.get(this.#ledger.log);
+    const isRenamed = match?.kind === 'same' && match.file !== this.log;
+    // Consecutive files of a log may begin with the same header, or repeat one line.
+    const isTelling = new Set(head.toString('latin1').split('\n')).size > 3 && (isYounger || !isRenamed);
+    const isOtherScheme = familyOf(file.path, this.#path) !== familyOf(original.path, this.#path);
+    if (head.length === 0 || !(isOtherScheme || isTelling || (isYounger && bornMs < mtimeMs))) return false;
+    if (original.format === 'plain')
+      return (await this.#askPlain(original, (text) => this.#isBeginningOf(file, text))) === true;
+    const trailer = await this.#ask(file, (one) => one.trailer());
+    return trailer !== undefined && (await this.#fits(original, { position: trailer.end, __crc: trailer.checksum }));
+  }
+
+  async #findOld(): Promise<void> {
+    const { log } = this.#ledger;
+    const isKept = this.matches.get(log)?.kind === 'same';
+    for (const file of this.unread) {
+      const { size, mtimeMs, birthtimeMs } = file.stats;
+      // Without the log, only the times and the first bytes show that a file is a backup of what was read.
+      const isDuringLog = log.birthtimeMs > 0 && birthtimeMs > log.birthtimeMs && mtimeMs <= log.mtimeMs;
+      const mayBeBackup = isDuringLog && !isKept && file.format === 'plain' && size <= positionOf(log);
+      const isBackup = mayBeBackup && (size < headBytes || (await this.#fits(file, headOf(log.offset as FileOffset))));
+      if (!isBackup && !this.#precedesLog(file)) continue;
+      this.old.push(file);
+      this.#unclaimed.delete(file);
+    }
+  }
+
+  /** Whether a file of a kind that the ledger does not know is older than what the task has seen of the log. */
+  #precedesLog({ path, stats, isUnusual }: RotatedFile): boolean {
+    const { log, rotated } = this.#ledger;
+    const own = rotated.filter(isOwn);
+    if (!isUnusual || own.some((entry) => familyOf(entry.path, this.#path) === familyOf(path, this.#path)))
+      return false;
+    const seenMs = log.mtimeMs || Math.max(0, ...own.map(({ mtimeMs }) => mtimeMs));
+    // A rotation can take less than one tick of the file system's clock.
+    const isTruncated = positionOf(log) === 0 && this.log !== undefined && hasIdentityOf(log, this.log.stats);
+    if (isTruncated || (stats.birthtimeMs > 0 && stats.birthtimeMs <= log.birthtimeMs)) return stats.mtimeMs <= seenMs;
+    return stats.mtimeMs < Math.min(seenMs, this.matches.get(log)?.file.stats.mtimeMs ?? Infinity);
+  }
+
   /** Compression keeps the time of modification, so a complete file need not be read to be recognized. */
   async #matchTime(entry: Entry): Promise<void> {
     const file = [...this.#unclaimed].find(
-      ({ stats, format, shape }) =>
-        stats.mtimeMs === entry.mtimeMs &&
+      ({ path, stats, format, shape }) =>
+        (stats.mtimeMs === entry.mtimeMs ||
+          (format === 'other' && hasDate(path) && uncompressed(path) === entry.path)) &&
         shape === shapeOf(entry.path) &&
         (format !== 'plain' || entry.offset === undefined),
     );
@@ -166,14 +262,16 @@ export class Survey {
   async #matchCopyOfOpen(entry: Entry): Promise<void> {
     const open = intactFileOf(entry);
     if (open === undefined) return;
-    const { mtimeMs } = await open.stat();
+    const { mtimeMs, nlink, size } = await open.stat();
     for (const file of this.#candidatesOf(entry)) {
       const { format, stats } = file;
       const isNoNewer = stats.mtimeMs <= mtimeMs;
       // A short plain file may as well be a successor with the same header.
       if (file === this.log || (format === 'plain' && stats.size <= (stats.mtimeMs === mtimeMs ? 0 : headBytes)))
         continue;
-      const isCopy = format === 'other' ? isNoNewer : await this.#isBeginningOf(file, open, isNoNewer);
+      const isJustPacked = nlink === 0 && !this.#wasAway && !file.isDoubtful;
+      const isCopy =
+        format === 'other' ? isNoNewer || isJustPacked : await this.#isBeginningOf(file, open, isNoNewer || size === 0);
       if (isCopy) return this.#claimByContent(entry, { file, kind: 'contained' });
     }
   }
@@ -205,7 +303,10 @@ export class Survey {
   }
 
   async #findContent(entry: Entry, offset: FileOffset, candidates: RotatedFile[]): Promise<Match | undefined> {
-    for (const file of candidates) if (await this.#fits(file, offset)) return { file, kind: 'continued' };
+    for (const file of candidates) {
+      if (this.#precedesLog(file) && (await this.#isInFirstLine(file, offset.position))) continue;
+      if (await this.#fits(file, offset)) return { file, kind: 'continued' };
+    }
     for (const file of candidates.toReversed())
       if (await this.#isShortCopy(file, entry, offset)) return { file, kind: 'contained' };
     return undefined;
@@ -223,6 +324,7 @@ export class Survey {
       if (!this.#unclaimed.has(file)) return false;
       if (file === this.log) return entry === this.#ledger.log;
       if (!this.#isNew(file) && file.stats.mtimeMs < entry.mtimeMs) return false;
+      if (file.isDoubtful && file.isUnusual && (file.stats.birthtimeMs || Infinity) < entry.mtimeMs) return false;
       if (positionOf(entry) === 0 && (file.isDoubtful || entry.finalSize !== undefined)) return false;
       return (place > after && place < before) || file.stats.mtimeMs === entry.mtimeMs;
     });
@@ -245,7 +347,7 @@ export class Survey {
     const { offset } = entry;
     const match = this.matches.get(entry);
     if (match === undefined || match.file !== this.log || offset === undefined || offset.position > headBytes) return;
-    const [file] = this.unread;
+    const file = this.unread.find((one) => !this.#precedesLog(one));
     if (file === undefined || !(await this.#fits(file, offset))) return;
     this.#unclaimed.add(match.file);
     await this.#claimByContent(entry, { file, kind: 'continued' });
@@ -277,7 +379,7 @@ export class Survey {
   async #isBeginningOf(file: RotatedFile, original: TextFile, mayBeEmpty = true): Promise<boolean> {
     const answer = await this.#ask(file, async (one) => {
       if (one instanceof TextFile) return (mayBeEmpty || file.stats.size > 0) && (await one.isBeginningOf(original));
-      const trailer = await (one as GzipFile).trailer();
+      const trailer = await one.trailer();
       if (trailer.end === 0) return mayBeEmpty && (await one.read())?.length === 0;
       const head = await original.offsetOfHead(trailer.end);
       return (await one.resume(head)) && (await original.hasTrailer(trailer));

@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
-import { constants, type Stats } from 'node:fs';
+import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
 import { ConnectError } from '../../api/errors.ts';
 import type { SourceFields } from '../../api/record.ts';
+import { type FileStats, isStale, statsOfOpen, unlessMissing, versionOf } from './file-stats.ts';
 import { type Line, LineSplitter, type Prefix, type SplitConfig } from './lines.ts';
 
 export const headBytes = 4_096;
@@ -20,8 +21,8 @@ export type FileOffset = { readonly position: number; readonly __head?: string; 
 export interface LineFile {
   /** Whether bytes follow the last complete line. */
   readonly hasPartialLine: boolean;
-  /** Whether all lines that the file had at the last read have been returned. */
-  readonly hasCaughtUp?: boolean;
+  /** Whether the offset of `resume` follows a line without a line break. */
+  readonly isInLine?: boolean;
   /** The time of modification at the last read. */
   readonly modifiedMs?: number | undefined;
   /** Continues at the offset. Returns false if it is that of another file, or with `isWhole` if it splits a line. */
@@ -31,7 +32,13 @@ export interface LineFile {
   /** Returns the last line if it has no line break. */
   end(): Line[];
   offsetAt(prefix: Prefix): FileOffset;
-  stat(): Promise<Stats>;
+  /** The field `__head` of the offset at a position that has been read. */
+  digestAt(position: number): string;
+  /** Returns the first bytes. Call it instead of `read`. */
+  head(): Promise<Buffer>;
+  /** Returns the size and the checksum of the whole content. */
+  trailer(): Promise<Prefix>;
+  stat(): Promise<FileStats>;
   close(): Promise<void>;
 }
 
@@ -48,33 +55,19 @@ export function digestOf(head: Buffer): string {
   return createHash('sha256').update(head).digest('hex').slice(0, 16);
 }
 
-export function isForbidden(error: unknown): boolean {
-  return ['EACCES', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '');
-}
-
-/** For `catch`: returns undefined if the file does not exist. */
-export function unlessMissing(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== 'ENOENT') throw error;
-}
-
-/** Returns a text that changes whenever the file does. */
-export function versionOf({ ino, size, ctimeMs }: Stats): string {
-  return `${ino} ${size} ${ctimeMs}`;
-}
-
 /**
  * Reads the lines of a file that may grow. Its offsets have a checksum of all bytes before them, because a name
  * can refer to other content later. A digest of the first bytes tells most files apart without reading them.
  */
 export class TextFile implements LineFile {
   modifiedMs: number | undefined;
+  isInLine = false;
   readonly #handle: FileHandle;
   readonly #config: SplitConfig;
   #splitter: LineSplitter;
   /** The position of the next read, and the chunks before it that are not split yet. */
   #position = 0;
   #chunks: Buffer[] = [];
-  #size = 0;
   #head: Buffer = Buffer.alloc(0);
   /** The last bytes before `#position`. */
   #tail: Buffer = Buffer.alloc(0);
@@ -96,7 +89,7 @@ export class TextFile implements LineFile {
     // Opening a named pipe would otherwise block one of Node's few threads for file access.
     const handle = await open(path, constants.O_RDONLY | constants.O_NONBLOCK).catch(unlessMissing);
     if (handle === undefined) return undefined;
-    if ((await handle.stat()).isFile()) return new TextFile(handle, config);
+    if ((await statsOfOpen(handle)).isFile) return new TextFile(handle, config);
     await handle.close();
     throw new ConnectError(`${path} is not a regular file: name a file, or use DirectorySource for a directory`);
   }
@@ -113,12 +106,14 @@ export class TextFile implements LineFile {
     this.#checked = versionOf(stats);
     this.#head = await this.#bytesAt(0, headBytes);
     this.#digest.bytes = -1;
-    const mayFit = position <= stats.size && (digest === undefined || digest === this.#digestAt(position));
+    const mayFit = position <= stats.size && (digest === undefined || digest === this.digestAt(position));
     const checksum = mayFit ? await this.#checksumAt(position) : undefined;
     this.#position = position;
     this.#chunks = [];
     this.#splitter = new LineSplitter(this.#config, position, this.#head, checksum);
     this.#tail = await this.#bytesAt(Math.max(0, position - headBytes), Math.min(position, headBytes));
+    const last = this.#tail.subarray(-this.#splitter.width);
+    this.isInLine = position > 0 && stored !== undefined && !last.includes(0x0a) && !last.includes(0x0d);
     if (!mayFit || (stored ?? checksum) !== checksum) return false;
     return !isWhole || digest === undefined || (await this.#isBetweenLines());
   }
@@ -131,7 +126,7 @@ export class TextFile implements LineFile {
       }
       const stats = await this.stat();
       const available = stats.size - this.#position;
-      if (available < 0) return undefined;
+      if (available < 0 || isStale(stats)) return undefined;
       // The times of a file are coarse, so its version is trusted only after the content has been compared twice.
       this.#idleReads = available === 0 && versionOf(stats) === this.#checked ? this.#idleReads + 1 : 0;
       if (this.#idleReads > 2) {
@@ -145,7 +140,6 @@ export class TextFile implements LineFile {
       if (!known.equals(head.subarray(0, known.length)) || !(await this.#isUnchanged(stats))) return undefined;
       this.#head = head;
       this.modifiedMs = stats.mtimeMs;
-      this.#size = stats.size;
       this.#position += bytes.length;
       if (bytes.length === 0) {
         this.#allowance += recheckBytes;
@@ -154,10 +148,6 @@ export class TextFile implements LineFile {
       this.#tail = Buffer.concat([this.#tail, bytes.subarray(-headBytes)]).subarray(-headBytes);
       for (let at = 0; at < bytes.length; at += chunkBytes) this.#chunks.push(bytes.subarray(at, at + chunkBytes));
     }
-  }
-
-  get hasCaughtUp(): boolean {
-    return this.#chunks.length === 0 && this.#position >= this.#size;
   }
 
   get hasPartialLine(): boolean {
@@ -170,7 +160,7 @@ export class TextFile implements LineFile {
 
   /** An offset describes only the bytes before it, so an invalid line can be corrected in place. */
   offsetAt({ end, checksum }: Prefix): FileOffset {
-    return { position: end, __head: this.#digestAt(end), __crc: checksum };
+    return { position: end, __head: this.digestAt(end), __crc: checksum };
   }
 
   /** An offset that checks only the first bytes, but no more than `size`. */
@@ -208,15 +198,24 @@ export class TextFile implements LineFile {
     return checksum === (length === read.end ? read.checksum : await this.#checksumAt(length));
   }
 
-  stat(): Promise<Stats> {
-    return this.#handle.stat();
+  stat(): Promise<FileStats> {
+    return statsOfOpen(this.#handle);
   }
 
   close(): Promise<void> {
     return this.#handle.close();
   }
 
-  #digestAt(position: number): string {
+  head(): Promise<Buffer> {
+    return this.#bytesAt(0, headBytes);
+  }
+
+  async trailer(): Promise<Prefix> {
+    const { size } = await this.stat();
+    return { end: size, checksum: await this.#checksumAt(size) };
+  }
+
+  digestAt(position: number): string {
     const bytes = Math.min(position, headBytes);
     if (bytes !== this.#digest.bytes) this.#digest = { bytes, text: digestOf(this.#head.subarray(0, bytes)) };
     return this.#digest.text;
@@ -239,7 +238,7 @@ export class TextFile implements LineFile {
   }
 
   /** Whether the open file still has the bytes that were read. A change far from its end may be noticed late. */
-  async #isUnchanged(stats: Stats): Promise<boolean> {
+  async #isUnchanged(stats: FileStats): Promise<boolean> {
     if (!(await this.#hasTail())) return false;
     const { end, checksum } = this.#splitter.prefix;
     if (versionOf(stats) === this.#checked || end > this.#allowance) return true;
@@ -254,7 +253,8 @@ export class TextFile implements LineFile {
   }
 
   async #bytesAt(position: number, length: number): Promise<Buffer> {
-    const { buffer, bytesRead } = await this.#handle.read(Buffer.allocUnsafe(length), 0, length, position);
-    return buffer.subarray(0, bytesRead);
+    const buffer = Buffer.allocUnsafe(length);
+    const result = await this.#handle.read(buffer, 0, length, position).catch(unlessMissing);
+    return buffer.subarray(0, result?.bytesRead ?? 0);
   }
 }

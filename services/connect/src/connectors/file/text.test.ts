@@ -23,6 +23,7 @@ function rowsOf(text: string, config: Partial<CsvConfig> = {}): unknown[] {
   const csv = new CsvParser({
     ...defaults,
     'csv.delimiter': 'auto',
+    'csv.quotes': 'auto',
     'csv.columns': [],
     'csv.skip.lines': 0,
     ...config,
@@ -73,7 +74,8 @@ describe('CSV', () => {
     fc.assert(
       fc.property(rows, fc.constantFrom(...',;\t|'), fc.constantFrom('\n', '\r\n'), (all, delimiter, ending) => {
         const text = [['a', 'b', 'c'], ...all].map((row) => row.join(delimiter)).join(ending);
-        expect(rowsOf(text)).toEqual(parse(text, { delimiter, columns: true, cast: (value) => value || null }));
+        const config = delimiter === '\t' ? ({ 'csv.quotes': 'multiline' } as const) : {};
+        expect(rowsOf(text, config)).toEqual(parse(text, { delimiter, columns: true, cast: (value) => value || null }));
       }),
     );
   });
@@ -81,15 +83,23 @@ describe('CSV', () => {
   it.each<[string, Partial<CsvConfig>?]>([
     ['\n id ; price \n\n 1 ; 2,5\n;\n'],
     ['sep=:\nid:price\n1:2,5'],
+    ['id;price\nid;price\n1;2,5\n\ufeffid;"price"'],
     ['id,price,,\n1, "2,5",,'],
     ['Prices, 2030\nid\tprice\n1\t2,5', { 'csv.skip.lines': 1 }],
     ['1;2,5', { 'csv.columns': ['id', 'price'], 'csv.delimiter': ';' }],
   ])('accepts %j', (text, config = {}) => expect(rowsOf(text, config)).toEqual([{ id: '1', price: '2,5' }]));
 
+  it('takes a quotation mark between tabs for text, unless it encloses a field', () => {
+    const rows = rowsOf('a\tb\n1\t"x\n2\t"y" z\n3\t5"\n4\t"q""r"') as { b: string }[];
+    expect(rows.map(({ b }) => b)).toEqual(['"x', '"y" z', '5"', 'q"r']);
+    expect(rowsOf('a,b\n"1",2', { 'csv.quotes': 'none' })).toEqual([{ a: '"1"', b: '2' }]);
+  });
+
   it.each([
     ['Prices\nid,price', 'csv.skip.lines'],
     ['Prices,\nid,price', 'csv.skip.lines'],
     ['a,b;c', "set 'csv.delimiter'"],
+    ['a,b\nb,a', 'a header with other columns'],
     ['a,a', 'the same name'],
     ['a,b,c\n1,2', '2 fields instead of 3'],
     ['a,b\n"1"2,3', 'text follows a quoted field'],
