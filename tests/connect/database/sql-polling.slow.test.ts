@@ -335,14 +335,16 @@ describe.for(products)('polling $product', ({ product, start, types }) => {
     return;
   }
 
-  it('needs a delay on a standby', async () => {
+  it('needs a delay on a standby', { timeout: installTimeoutMs }, async () => {
     await using primary = await PostgresServer.start(18);
     await primary.query('CREATE TABLE copied (id int PRIMARY KEY); INSERT INTO copied VALUES (1)');
     await using standby = await primary.startStandby();
     await expectDelayNeeded(polling('copied', standby.sqlSettings), 'another server');
   });
 
-  it('sees a prepared transaction in a partition behind a view, without any privilege', async () => {
+  it('sees a prepared transaction in a partition behind a view, without any privilege', {
+    timeout: installTimeoutMs,
+  }, async () => {
     await using server = await PostgresServer.start(18, { max_prepared_transactions: 1 });
     await server.query(`CREATE TABLE whole (id int, at timestamptz DEFAULT now()) PARTITION BY RANGE (id);
       CREATE TABLE part PARTITION OF whole DEFAULT; CREATE VIEW seen AS TABLE whole;

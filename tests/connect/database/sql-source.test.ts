@@ -34,9 +34,8 @@ describe.for(products)('the polling source for $product', ({ product, start, typ
         '2024-02-29 12:34:56.789', NULL)`,
     );
     await poll('typed', { mode: 'bulk', 'topic.prefix': 'db-' });
-    const d = product === 'SQLite' ? 12.5 : 'BOI=';
-    const times = { day: 19_782, t: 45_296_000, at: '2024-02-29T12:34:56.789Z' };
-    const row = { n: 2n ** 63n - 1n, d, f: 0.1, 'a "b?': 'größe', b: 'QUI=', ...times, absent: null };
+    const times = { day: '2024-02-29', t: '12:34:56', at: '2024-02-29T12:34:56.789Z' };
+    const row = { n: 2n ** 63n - 1n, d: 12.5, f: 0.1, 'a "b?': 'größe', b: 'QUI=', ...times, absent: null };
     expect((await values('db-typed', 2)).slice(0, 2)).toEqual([row, row]);
   });
 

@@ -74,6 +74,14 @@ async function startSink(topic: string, values: readonly string[], config: Prope
 }
 
 describe('HttpSink', { timeout: 120_000 }, () => {
+  it('sends the date of a change event as text', async () => {
+    const { url, requests } = await serve(() => [204]);
+    const schema = { type: 'struct', fields: [{ field: 'day', type: 'int32', name: 'io.debezium.time.Date' }] };
+    const config = { 'http.url': url, 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'true' };
+    await startSink('days', [JSON.stringify({ schema, payload: { day: 21_945 } })], config);
+    await soon(() => requests.map(({ body }) => body)).toEqual(['{"day":"2030-01-31"}']);
+  });
+
   it('sends keys, headers and credentials, and repeats only the request that failed', async () => {
     const { url, requests } = await serve((_, index) => [index === 1 ? 503 : 204]);
     const config = {

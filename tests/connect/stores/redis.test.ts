@@ -30,6 +30,20 @@ it('replaces and deletes hashes, and sets invalid records aside', async () => {
   expect(await client.ttl('users:a\r\n b')).toBeGreaterThan(0);
 });
 
+it('writes the date of a change event as text, and refuses a text that UTF-8 cannot hold', async () => {
+  const fields = [
+    { field: 'day', type: 'int32', name: 'io.debezium.time.Date' },
+    { field: 'text', type: 'string' },
+  ];
+  const event = (text: string) => ({ schema: { type: 'struct', fields }, payload: { day: 21_945, text } });
+  const settings = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': true };
+  const dead = await fixture.deliver('days', { ...sink, 'redis.type': 'hash', ...settings }, [
+    ['a', event('😀')],
+    ['b', event('\ud83d')],
+  ]);
+  expect([dead, await fixture.server.client.hgetall('days:a')]).toEqual([['b'], { day: '2030-01-31', text: '😀' }]);
+});
+
 it('waits while the server is full, and then writes strings', async () => {
   const { client } = fixture.server;
   await client.config('SET', 'maxmemory', 1);
@@ -63,13 +77,17 @@ it('rejects the write of a task that was replaced', async ({ onTestFinished }) =
   expect([next.grants, await fixture.server.client.get('fenced:a')]).toEqual([[{ offset: 1n }], 'third']);
 });
 
-it('continues with a warning if its user may write only the keys of its records', async () => {
+it('stops unless fencing is off if its user may write only the keys of its records', async () => {
   const { client, port } = fixture.server;
   await client.call('ACL', 'SETUSER', 'limited', 'on', '>pass-of-limited', '~limited:*', '+@all');
   const uri = `redis://limited:pass-of-limited@127.0.0.1:${port}`;
-  await fixture.deliver('limited', { ...sink, 'redis.type': 'string', 'redis.uri': uri }, [['a', 1]]);
+  const settings = { ...sink, topics: 'limited', 'redis.type': 'string', 'redis.uri': uri };
+  await using stopped = await fixture.startSink('limited', settings, [['a', 1]]);
+  await untilError(stopped, /fencing.enabled=false/);
+  await stopped.stop();
+  await using task = await fixture.start('limited', { ...settings, 'fencing.enabled': false });
+  await fixture.untilCommitted(task, 'limited', 1);
   expect(await client.get('limited:a')).toBe('1');
-  expect((await fixture.worker.worker.notes('limited').read()).warnings).toMatchObject([{ id: 'fencing' }]);
 });
 
 it('stops for stale keys after a repair, and reads from its start after a reset', async () => {
@@ -112,6 +130,7 @@ it('does not overwrite a large value with its placeholder', async () => {
   expect(await fixture.deliver('large', { ...sink, 'redis.type': 'hash' }, changes)).toEqual([]);
   expect(await fixture.server.client.hgetall('large:a')).toEqual({ n: '2', text });
   expect(await fixture.deliver('whole', { ...sink, 'redis.type': 'string' }, changes)).toEqual(['a']);
+  expect(await fixture.deliver('appended', sink, changes)).toEqual(['a']);
   expect(fixture.worker.logs()).not.toContain('is left out');
   await fixture.deliver('late', { ...sink, 'redis.type': 'hash' }, changes.slice(1));
   expect(fixture.worker.logs()).toContain('is left out');
@@ -149,7 +168,7 @@ it('does not fall back to database 0', async () => {
   expect(await fixture.server.client.exists('nowhere')).toBe(0);
 });
 
-it('reads from the end of a stream, misses nothing while stopped, and skips binary entries', async () => {
+it('reads from the end of a stream, misses nothing while stopped, and skips entries that would change', async () => {
   const { client } = fixture.server;
   const settings = { ...source, 'redis.stream.name': 'tail', 'redis.stream.offset': '$', 'errors.tolerance': 'all' };
   await createTopic(fixture.cluster.client, { name: 'tail', partitions: 1 });
@@ -158,6 +177,7 @@ it('reads from the end of a stream, misses nothing while stopped, and skips bina
   await expect.poll(() => client.client('LIST'), patiently).toContain('cmd=xread');
   await first.stop();
   await client.xadd('tail', '2-0', 'n', Buffer.of(255));
+  await client.xadd('tail', '2-1', 'n', 'first', 'n', 'second');
   await client.xadd('tail', '3-0', 'n', 'after');
   await using _second = await fixture.start('tail', settings);
   const value = { id: '3-0', stream: 'tail', body: { n: 'after' } };

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it } from 'vitest';
 import { checkSink, contractTimeoutMs, type Item } from '../harness/contract.ts';
-import { Fixture, type Pair, untilError } from './fixture.ts';
+import { Fixture, type Pair, patiently, untilError } from './fixture.ts';
 import { SearchServer } from './servers.ts';
 
 const fixture = new Fixture(() => SearchServer.start());
@@ -34,27 +34,54 @@ it('replaces and deletes documents, and sets only the refused records aside', as
   expect(await fixture.server.documents('products')).toEqual({ a: { n: 6 }, [unusual]: { n: 5 } });
 });
 
-it('reports fractions in an integer field, and skipped documents', async () => {
-  await fixture.deliver('prices', { 'behavior.on.malformed.documents': 'warn' }, [
+it('refuses fractions in an integer field, and reports skipped documents', async () => {
+  const prices: Pair[] = [
     ['a', { item: { price: 20 }, weight: 0.5 }],
     ['b', { item: { price: 19.49 }, weight: 1.5 }],
     ['c', { weight: 'text' }],
-  ]);
-  expect((await fixture.worker.worker.notes('prices').read()).warnings.map(({ message }) => message)).toEqual([
-    expect.stringMatching(/integer field: item.price of the index prices$/),
-    expect.stringMatching(/: offset 2 of prices-0$/),
-  ]);
+  ];
+  const settings = { 'behavior.on.malformed.documents': 'warn' };
+  expect(await fixture.deliver('prices', settings, prices)).toEqual(['b']);
+  expect((await fixture.worker.worker.notes('prices').read()).warnings.map(({ message }) => message)).toContainEqual(
+    expect.stringMatching(/refused a document.*: offset 2 of prices-0$/),
+  );
+  expect(await fixture.deliver('rounded', { ...settings, 'lossy.conversions': 'allow' }, prices)).toEqual([]);
 });
 
-it('does not replace a document with an older record, and says so', async () => {
+it('does not replace a document with a repeated record, and stops at a record of another topic', async () => {
   await fixture.deliver(
     'newer',
     {},
     [1, 2].map((n) => ['a', { n }]),
   );
-  expect(await fixture.deliver('older', routedTo('newer'), [['a', { n: 0 }]])).toEqual([]);
+  await using repeating = await fixture.start('repeating', { topics: 'newer' });
+  await expect.poll(() => fixture.worker.logs(), patiently).toContain('older than their documents');
+  expect(repeating.status()).toMatchObject({ state: 'RUNNING' });
+  await using task = await fixture.startSink('older', routedTo('newer'), [['a', { n: 0 }]]);
+  await untilError(task, /another partition or topic has written it/);
   expect(await fixture.server.documents('newer')).toEqual({ a: { n: 2 } });
-  expect(fixture.worker.logs()).toContain('older than their documents');
+});
+
+it('stops if a key has moved to a new partition, until versions are off', async () => {
+  const { client } = fixture.cluster;
+  await fixture.deliver(
+    'grown',
+    {},
+    ['x', 'a'].map((key) => [key, { n: 1 }]),
+  );
+  await client
+    .admin()
+    .createPartitions([{ topic: 'grown', count: 2 }])
+    .orThrow();
+  await using producer = client.producer();
+  await producer.sendMany(['a', 'b'].map((key) => ({ topic: 'grown', partition: 1, key, value: '{"n":2}' })));
+  await using stopped = await fixture.start('grown', { topics: 'grown' });
+  await untilError(stopped, /partitions were added: set external.version.enable=false/);
+  await stopped.stop();
+  await using _task = await fixture.start('grown', { topics: 'grown', 'external.version.enable': false });
+  await expect
+    .poll(() => fixture.server.documents('grown'), patiently)
+    .toEqual({ x: { n: 1 }, a: { n: 2 }, b: { n: 2 } });
 });
 
 it.each([
@@ -69,14 +96,18 @@ it.each([
   expect(await fixture.server.documents(topic)).toEqual(documents);
 });
 
-it("indexes Debezium's times as dates, except in an index that has them as numbers", async () => {
+it("indexes Debezium's times as dates, and refuses them in an index that has them as numbers", async () => {
   await fixture.server.request('PUT', '/counted', { mappings: { properties: { at: { type: 'long' } } } });
   const fields = [{ field: 'at', type: 'int64', name: 'io.debezium.time.MicroTimestamp' }];
   const payload = { at: 1_714_979_289_000_001 };
   const settings = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'true' };
-  for (const topic of ['dated', 'counted'])
-    await fixture.deliver(topic, settings, [['a', { schema: { type: 'struct', fields }, payload }]]);
+  const records: Pair[] = [['a', { schema: { type: 'struct', fields }, payload }]];
+  await fixture.deliver('dated', settings, records);
+  await fixture.deliver('inferred', { ...settings, 'schema.ignore': true }, records);
+  expect(await fixture.deliver('counted', settings, records)).toEqual(['a']);
+  await fixture.deliver('raw', { ...settings, ...routedTo('counted'), 'lossy.conversions': 'allow' }, records);
   expect(await fixture.server.documents('counted')).toEqual({ a: payload });
+  expect(await fixture.server.documents('inferred')).toEqual({ a: { at: '2024-05-06T07:08:09.000001Z' } });
   expect(await fixture.server.documents('dated')).toEqual({ a: { at: '2024-05-06T07:08:09.000001Z' } });
   const query = { range: { at: { gte: '2024-05-06||/d', lte: '2024-05-06||/d' } } };
   expect(await fixture.server.request('POST', '/dated/_count', { query })).toMatchObject({ count: 1 });

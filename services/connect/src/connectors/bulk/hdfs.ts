@@ -33,7 +33,7 @@ const urlsOf = (config: Config): string[] =>
 
 /** Writes rolled files to HDFS through its REST API. */
 export const HdfsSink: SinkConnector = sink({
-  defaults: { 'flush.keeps.records': 'true', 'standstill.hold.timeout.ms': '-1' },
+  defaults: { 'standstill.hold.timeout.ms': '-1' },
   config: settings,
   validate(config) {
     const [key, urls, errors] = [urlKeyOf(config), urlsOf(config), validateRolling(config)];

@@ -42,7 +42,7 @@ type Call<T> = (options: { abortSignal: AbortSignal }) => Promise<T>;
 
 /** Writes rolled files to Amazon S3 or a compatible store. */
 export const S3Sink: SinkConnector = sink({
-  defaults: { 'flush.keeps.records': 'true', 'standstill.hold.timeout.ms': '-1' },
+  defaults: { 'standstill.hold.timeout.ms': '-1' },
   config: settings,
   unsupported: {
     's3.credentials.provider.sts.': "assume the role in the AWS profile of the worker's environment",

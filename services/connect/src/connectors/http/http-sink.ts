@@ -3,6 +3,8 @@ import { DataError } from '../../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import type { SinkRecord } from '../../api/record.ts';
 import { jsonText } from '../../data/json.ts';
+import { readable } from '../../data/readable.ts';
+import { wellFormed } from '../key-bytes.ts';
 import { plainText } from './body.ts';
 import { Endpoint, endpointProblems, endpointSettings, headerPrefix } from './endpoint.ts';
 import { fillTemplate, placeholdersOf } from './url-template.ts';
@@ -91,12 +93,14 @@ class HttpSinkTask implements SinkTask {
 
   #entryOf(record: SinkRecord): Entry | undefined {
     const { config, errors } = this.#context;
-    const { topic, key, value } = record;
+    const { topic, key, valueSchema } = record;
     try {
+      const value = readable(record.value, valueSchema);
       const url = fillTemplate(config['http.url'], (name) => (name === 'key' ? plainText(key) : topic));
       const isRaw =
-        config['http.body.format'] === 'single' && (typeof value === 'string' || value instanceof Uint8Array);
-      return { record, url, content: isRaw ? value : jsonText(value) };
+        config['http.body.format'] === 'single' && (typeof record.value === 'string' || value instanceof Uint8Array);
+      const content = isRaw ? (value as string | Uint8Array) : jsonText(value);
+      return { record, url, content: typeof content === 'string' ? wellFormed(content) : content };
     } catch (error) {
       errors.report(record, error);
       this.#done.add(record);

@@ -1,4 +1,5 @@
 import { DataError } from '../../api/errors.ts';
+import { wellFormed } from '../key-bytes.ts';
 
 const placeholders = /\$\{([^}]*)\}/g;
 
@@ -24,7 +25,6 @@ export function fillTemplate(template: string, textFor: (name: string) => string
     if (/^\.{0,2}$/.test(text) && template.lastIndexOf('?', at) < 0) {
       throw new DataError(`the ${name} '${text}' cannot be a part of the path of 'http.url'`);
     }
-    // The buffer replaces lone surrogates, which cannot be encoded.
-    return encodeURIComponent(Buffer.from(text).toString());
+    return encodeURIComponent(wellFormed(text));
   });
 }

@@ -34,7 +34,7 @@ export class Fence {
     this.#connection = connection;
   }
 
-  async claim(claims: readonly Claim[], host: KeyedHost): Promise<Grant[] | undefined> {
+  async claim(claims: readonly Claim[], host: KeyedHost): Promise<Grant[]> {
     const entries = claims.map(({ topic, topicId = '', partition, lineage, offset }) => ({
       key: `${prefix}${host.group}:${topic}:${topicId}:${partition}`,
       ...{ topic, partition, lineage, offset },
@@ -54,10 +54,10 @@ export class Fence {
       if (replies === undefined) throw new RetriableError('another task is still writing');
     } catch (error) {
       if (error instanceof RetriableError || !(error instanceof ConnectError)) throw error;
-      for (const claim of claims) this.#claimed.delete(partitionKey(claim));
-      const text = `Allow the user of Redis the commands WATCH, GET and SET on the keys ${prefix}*.`;
-      await host.warnOfNoFence(error.message, [{ kind: 'manual', text }]);
-      return undefined;
+      throw new ConnectError(
+        `Redis cannot reject the late writes of a replaced task (${error.message}): allow its user WATCH, GET and ` +
+          `SET on the keys ${prefix}*, or accept such writes with fencing.enabled=false`,
+      );
     }
     for (const { key } of entries) this.#unwritten.delete(key);
     for (const [i, claim] of claims.entries()) this.#claimed.set(partitionKey(claim), entries[i]!);

@@ -3,6 +3,7 @@ import { DataError } from '../../api/errors.ts';
 import { fencingSetting, type KeyedContext, type KeyedTask, keyed, notBeyond } from '../../api/keyed-sink.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import type { SinkRecord, TopicOffset } from '../../api/record.ts';
+import { readable } from '../../data/readable.ts';
 import { entriesOf, mismatch } from '../../data/values.ts';
 import { keyBytes, valueBytes } from '../key-bytes.ts';
 import { UnavailableValues, unavailableSettings } from '../unavailable-values.ts';
@@ -122,12 +123,15 @@ function typeOf({ 'redis.command': command, 'redis.type': type }: Config): Confi
   return command === undefined ? type : typeOfCommand[command];
 }
 
-function commandsOf({ topic, key, value }: SinkRecord, config: Config, unavailable: UnavailableValues): Command[] {
+function commandsOf(record: SinkRecord, config: Config, unavailable: UnavailableValues): Command[] {
+  const { topic, key, valueSchema } = record;
+  const value = readable(record.value, valueSchema);
   const { 'redis.key.ttl': ttl, 'redis.stream.maxlen': length } = config;
   const type = typeOf(config);
   const keyspace = (config['redis.key'] ?? config['redis.keyspace']).replaceAll(topicPlaceholder, () => topic);
   const expiry = (name: Buffer | string): Command[] => (ttl > 0 ? [['expire', [name, ttl]]] : []);
   if (type === 'stream') {
+    unavailable.refuse(value, 'leave unavailable.value.placeholder empty to append it');
     const fields = value === null ? [] : fieldsOf(entriesOf(value) ?? [['value', value]]);
     if (fields.length === 0) throw new DataError('a stream entry needs a field that is not null: use a Filter');
     return [['xadd', [keyspace, ...(length ? ['MAXLEN', '~', length] : []), '*', ...fields]], ...expiry(keyspace)];

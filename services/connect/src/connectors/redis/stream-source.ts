@@ -87,9 +87,9 @@ export const RedisStreamSource: SourceConnector = source({
           checksum = checksumOf(fields);
           if (losses.added !== undefined) losses.added++;
           const position = { partition, offset: { offset: id, __crc: checksum, __added: losses.added ?? null } };
-          if (body === undefined) {
+          if (typeof body === 'string') {
             yield items.splice(0);
-            errors.report(new DataError(`the entry ${id} is not UTF-8: set redis.stream.encoding=base64`));
+            errors.report(new DataError(`the entry ${id} ${body}`));
             items.push(position);
           } else {
             const record = { topic, key: id, keySchema: text, value: { id, body, stream }, valueSchema };
@@ -125,10 +125,12 @@ function topicOf(config: { readonly topic: string; readonly 'redis.stream.name':
   return config.topic.replaceAll(streamPlaceholder, () => config['redis.stream.name']);
 }
 
-/** Returns undefined if decoding would change a value. */
-function bodyOf(fields: readonly Buffer[], encoding: 'utf8' | 'base64'): Fields | undefined {
-  if (encoding === 'utf8' && !fields.every((field) => isUtf8(field))) return undefined;
+/** Returns the problem instead if the body would differ from the entry. */
+function bodyOf(fields: readonly Buffer[], encoding: 'utf8' | 'base64'): Fields | string {
+  if (fields.some((field, i) => i % 2 === 0 && !isUtf8(field))) return 'has a name that is not UTF-8: delete it';
+  if (encoding === 'utf8' && !fields.every((field) => isUtf8(field)))
+    return 'is not UTF-8: set redis.stream.encoding=base64';
   const body: Fields = {};
   for (let i = 0; i < fields.length; i += 2) setField(body, String(fields[i]), fields[i + 1]?.toString(encoding));
-  return body;
+  return 2 * Object.keys(body).length === fields.length ? body : 'has several fields of one name: delete it';
 }

@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { DataError } from '../../api/errors.ts';
 import type { SinkRecord } from '../../api/record.ts';
 import { jsonText, parseJson } from '../../data/json.ts';
+import type { LossHandler } from '../../data/loss.ts';
 import { bufferOf, type Fields, isFields, mismatch } from '../../data/values.ts';
 import { keyBytes } from '../key-bytes.ts';
 import type { UnavailableValues } from '../unavailable-values.ts';
@@ -18,18 +19,24 @@ export interface Action {
   readonly isPartial?: boolean;
 }
 
+/** What the documents of a task have in common. */
+export interface DocumentScope {
+  readonly config: SearchConfig;
+  readonly unavailable: UnavailableValues;
+  readonly onLoss: LossHandler;
+}
+
 /** An empty or longer id would make the server refuse the whole request. */
 const idBytesMax = 512;
 
 /**
  * Returns the operation for a record, or undefined if it needs none. `part` counts the earlier records that a transform
- * has made of the same record. `mapping` is that of the index, unless the schema is ignored. Throws a `DataError`.
+ * has made of the same record. `mapping` is that of the index, if the record has a schema. Throws a `DataError`.
  */
 export function actionOf(
   record: SinkRecord,
   part: number,
-  config: SearchConfig,
-  unavailable: UnavailableValues,
+  { config, unavailable, onLoss }: DocumentScope,
   mapping: Mapping | undefined,
 ): Action | undefined {
   const { topic, partition, offset } = record.origin;
@@ -47,11 +54,14 @@ export function actionOf(
   const version = isVersioned ? { version: offset, version_type: 'external_gte' } : {};
   const target = jsonText({ _index: index, _id: id, ...version });
   if (record.value === null) return { record, index, lines: `{"delete":${target}}\n` };
+  if (record.value instanceof Uint8Array && !isUtf8(record.value))
+    onLoss('bytes that are not UTF-8 would be replaced: correct their producer');
   const fields = documentOf(record.value);
+  if (ignoresKey) unavailable.refuse(fields, 'leave unavailable.value.placeholder empty to write it');
   const isPartial = !ignoresKey && unavailable.find(fields) !== undefined;
   if (isPartial && !isUpsert) unavailable.refuse(fields, 'set write.method=upsert');
   const present = isPartial ? unavailable.without(fields) : fields;
-  const written = mapping && record.valueSchema ? documentValue(present, record.valueSchema, mapping) : present;
+  const written = mapping && record.valueSchema ? documentValue(present, record.valueSchema, mapping, onLoss) : present;
   const document = jsonText(written);
   const lines = isUpsert
     ? `{"update":${target}}\n{"doc":${document},"doc_as_upsert":true}\n`

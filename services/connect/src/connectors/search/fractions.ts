@@ -1,4 +1,3 @@
-import type { Warnings } from '../../api/warnings.ts';
 import { Decimal } from '../../data/decimal.ts';
 import { pathOf } from '../../data/physical.ts';
 import { isFields } from '../../data/values.ts';
@@ -9,43 +8,34 @@ import type { SearchClient } from './search-client.ts';
 const checkedMax = 50_000;
 
 /**
- * Notices fractions in the integer fields of an index. The server takes a price for an integer if its first value is
+ * Finds fractions in the integer fields of an index. The server takes a price for an integer if its first value is
  * 20, and then indexes 19.49 as 19.
  */
 export class Fractions {
   readonly #client: SearchClient;
-  readonly #warnings: Warnings | undefined;
+  /** The fields that take fractions, with their indexes. */
   readonly #checked = new Set<string>();
 
-  constructor(client: SearchClient, warnings: Warnings | undefined) {
+  constructor(client: SearchClient) {
     this.#client = client;
-    this.#warnings = warnings;
   }
 
-  /** Reads the mapping once for each new field with a fraction. Only written fields are in it. */
-  async check(actions: readonly Action[]): Promise<void> {
+  /** Returns such a field for each action that has one. A new field is mapped only after the actions are written. */
+  async find(actions: readonly Action[], areWritten: boolean): Promise<Map<Action, string>> {
     if (this.#checked.size > checkedMax) this.#checked.clear();
-    const found = new Map<string, Set<string>>();
-    for (const { index, fields } of actions) {
-      findFractions(fields, '', (path) => {
-        if (!this.#checked.has(`${index} ${path}`)) found.set(index, (found.get(index) ?? new Set<string>()).add(path));
-      });
-    }
-    for (const [index, paths] of found) {
-      const mappings = await this.#client.mappingsOf(index);
+    const [found, mappings] = [new Map<Action, string>(), new Map<string, Mapping[]>()];
+    for (const action of actions) {
+      const { index, fields } = action;
+      const paths: string[] = [];
+      findFractions(fields, '', (path) => this.#checked.has(`${index} ${path}`) || paths.push(path));
+      if (paths.length > 0 && !mappings.has(index)) mappings.set(index, await this.#client.mappingsOf(index));
       for (const path of paths) {
-        this.#checked.add(`${index} ${path}`);
-        if (!mappings.some((mapping) => /^(long|integer|short|byte)$/.test(typeAt(mapping, path)))) continue;
-        this.#warnings?.reportGap({
-          id: 'fraction',
-          message: 'searches and aggregations ignore the fractions in an integer field',
-          place: `${path} of the index ${index}`,
-          steps: [
-            { kind: 'manual', text: 'Map the field as a double in an index template, and reindex the documents.' },
-          ],
-        });
+        const types = mappings.get(index)!.map((mapping) => typeAt(mapping, path));
+        if (types.some((type) => /^(long|integer|short|byte)$/.test(type))) found.set(action, path);
+        else if (areWritten) this.#checked.add(`${index} ${path}`);
       }
     }
+    return found;
   }
 }
 

@@ -1,3 +1,4 @@
+import type { LossHandler } from '../../data/loss.ts';
 import { isoText } from '../../data/moment.ts';
 import { logicalTypes, type Schema } from '../../data/schema.ts';
 import { decimalOf, type Kind, nanosecondsOf, typeOf } from '../../data/types.ts';
@@ -40,19 +41,29 @@ const needsConversion: (schema: Schema) => boolean = bySchema((schema) => {
 });
 
 /** Writes times as ISO 8601 text and decimals as numbers, unless the index has mapped their physical form. */
-export function documentValue(value: unknown, schema: Schema, mapping: Mapping | undefined): unknown {
+export function documentValue(
+  value: unknown,
+  schema: Schema,
+  mapping: Mapping | undefined,
+  onLoss: LossHandler,
+): unknown {
   if (value === null || !needsConversion(schema)) return value;
   const type = typeOf(schema);
-  if (Array.isArray(value) && schema.items) return value.map((item) => documentValue(item, schema.items!, mapping));
+  if (Array.isArray(value) && schema.items)
+    return value.map((item) => documentValue(item, schema.items!, mapping, onLoss));
   if (type.kind === 'decimal') return mapping?.properties ? value : decimalOf(value);
   if (isFields(value) && schema.fields) {
     const result: Fields = { ...value };
     for (const { name, schema: part } of schema.fields)
       if (Object.hasOwn(value, name))
-        setField(result, name, documentValue(getField(value, name), part, mapping?.properties?.[name]));
+        setField(result, name, documentValue(getField(value, name), part, mapping?.properties?.[name], onLoss));
     return result;
   }
-  if (/long|integer|double|float/.test(mapping?.type ?? '') || /^epoch_\w+$/.test(mapping?.format ?? '')) return value;
+  if (mapping?.format === 'epoch_millis' && type.unit === 'milliseconds') return value;
+  if (/long|integer|double|float/.test(mapping?.type ?? '') || /^epoch_\w+$/.test(mapping?.format ?? '')) {
+    onLoss(`the index would have a ${type.kind} as a number of ${type.unit}: map its field as a date in a new index`);
+    return value;
+  }
   const ns = nanosecondsOf(value, type);
   return typeof ns === 'string' ? ns : type.kind === 'date' ? isoText(ns, false) : `${isoText(ns)}Z`;
 }

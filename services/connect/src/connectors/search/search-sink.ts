@@ -1,10 +1,10 @@
-import { isUtf8 } from 'node:buffer';
 import { type AssignedPartition, type SinkConnector, type SinkContext, sink } from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
 import { type KeyedTask, keyed } from '../../api/keyed-sink.ts';
 import type { SinkRecord } from '../../api/record.ts';
+import { lossHandler } from '../../data/loss.ts';
 import { UnavailableValues } from '../unavailable-values.ts';
-import { type Action, actionOf, indexOf } from './documents.ts';
+import { type Action, actionOf, type DocumentScope, indexOf } from './documents.ts';
 import { Fractions } from './fractions.ts';
 import { IndexOrigins, indexesMax } from './index-origins.ts';
 import { type Mapping, mappingOf } from './mapping.ts';
@@ -39,7 +39,7 @@ class SearchTask implements KeyedTask {
   readonly #client: SearchClient;
   /** The mappings of the indexes, by topic. */
   readonly #mappings = new Map<string, Mapping>();
-  readonly #unavailable: UnavailableValues;
+  readonly #scope: DocumentScope;
   readonly #origins: IndexOrigins | undefined;
   readonly #fractions: Fractions;
   #outdated = 0;
@@ -47,13 +47,15 @@ class SearchTask implements KeyedTask {
   constructor(context: SinkContext<SearchConfig>) {
     this.#context = context;
     this.#client = new SearchClient(context.config, context.signal);
-    this.#unavailable = new UnavailableValues(context);
-    const { config, log, warnings } = context;
-    this.#fractions = new Fractions(this.#client, warnings);
+    const { config, log } = context;
+    const onLoss = lossHandler(config['lossy.conversions'], log);
+    this.#scope = { config, unavailable: new UnavailableValues(context), onLoss };
+    this.#fractions = new Fractions(this.#client);
     this[keyed] = config['behavior.on.null.values'] === 'delete' && !config['key.ignore'];
     const usesOffsets =
       config['write.method'] === 'insert' || config['key.ignore'] || config['topic.key.ignore'].length > 0;
-    this.#origins = usesOffsets && config['external.version.enable'] ? new IndexOrigins(this.#client, log) : undefined;
+    this.#origins =
+      usesOffsets && config['external.version.enable'] ? new IndexOrigins(this.#client, context) : undefined;
   }
 
   open(partitions: readonly AssignedPartition[]): void {
@@ -67,24 +69,25 @@ class SearchTask implements KeyedTask {
     for (const [index, record] of records.entries()) {
       part = records[index - 1]?.origin === record.origin ? part + 1 : 0;
       try {
-        const mapping = this.#usesSchema(record)
-          ? (this.#mappings.get(record.topic) ?? (await this.#prepareIndex(record)))
-          : undefined;
-        const action = actionOf(record, part, this.#context.config, this.#unavailable, mapping);
+        const mapping =
+          record.value !== null && record.valueSchema?.type === 'struct'
+            ? (this.#mappings.get(record.topic) ?? (await this.#prepareIndex(record)))
+            : undefined;
+        const action = actionOf(record, part, this.#scope, mapping);
         if (action !== undefined) actions.push(action);
-        if (record.value instanceof Uint8Array && !isUtf8(record.value))
-          this.#reportGap('replaced', 'bytes that are not UTF-8 were replaced in a document', record);
       } catch (error) {
         if (!(error instanceof DataError)) throw error;
         invalid.set(record, error);
       }
     }
     await this.#origins?.check(actions, false);
-    const refusals = await this.#client.bulk(actions);
-    await this.#origins?.check(actions, true);
-    await this.#fractions.check(actions);
+    const fitting = await this.#withoutFractions(actions, false, invalid);
+    const refusals = await this.#client.bulk(fitting);
+    await this.#origins?.check(fitting, true);
+    await this.#origins?.checkOutdated(refusals.filter(({ kind }) => kind === 'outdated'));
+    await this.#withoutFractions(fitting, true, invalid);
     // Reporting can fail the task, so the valid records are written first.
-    for (const refusal of refusals) this.#report(refusal);
+    for (const refusal of refusals) if (!invalid.has(refusal.action.record)) this.#report(refusal);
     for (const [record, error] of invalid) this.#context.errors.report(record, error);
   }
 
@@ -92,20 +95,29 @@ class SearchTask implements KeyedTask {
     this.#client.close();
   }
 
-  #usesSchema({ topic, value, valueSchema }: SinkRecord): boolean {
-    const { config } = this.#context;
-    return (
-      value !== null &&
-      valueSchema?.type === 'struct' &&
-      !config['schema.ignore'] &&
-      !config['topic.schema.ignore'].includes(topic)
-    );
+  /** Moves the actions that have a fraction for an integer field to `invalid`, unless that loss is allowed. */
+  async #withoutFractions(
+    actions: readonly Action[],
+    areWritten: boolean,
+    invalid: Map<SinkRecord, DataError>,
+  ): Promise<readonly Action[]> {
+    if (this.#context.config['lossy.conversions'] === 'allow') return actions;
+    const found = await this.#fractions.find(actions, areWritten);
+    for (const [{ record, index }, path] of found) {
+      const fix = 'map it as a double in a new index, or accept that with lossy.conversions=allow';
+      const problem = `searches would ignore the fraction in the integer field ${path} of the index ${index}`;
+      invalid.set(record, new DataError(`${problem}: ${fix}`));
+    }
+    return actions.filter((action) => !found.has(action));
   }
 
   async #prepareIndex(record: SinkRecord): Promise<Mapping> {
     const { config, log } = this.#context;
     const index = indexOf(record, config);
-    const { mapping, reason } = await this.#client.prepare(index, mappingOf(record.valueSchema!) ?? {});
+    const { mapping, reason } =
+      config['schema.ignore'] || config['topic.schema.ignore'].includes(record.topic)
+        ? { mapping: (await this.#client.mappingsOf(index))[0] ?? {}, reason: undefined }
+        : await this.#client.prepare(index, mappingOf(record.valueSchema!) ?? {});
     if (reason !== undefined) log.warn({ index, reason }, 'the mapping was not set, so the server infers it');
     if (this.#mappings.size === indexesMax) this.#mappings.clear();
     this.#mappings.set(record.topic, mapping);
@@ -116,26 +128,22 @@ class SearchTask implements KeyedTask {
     const { config, errors, log } = this.#context;
     const { topic, partition, offset } = record.origin;
     const fields = { index, topic, partition, offset, reason };
-    if (kind === 'incomplete') this.#unavailable.warnOfMissing(record);
+    if (kind === 'incomplete') this.#scope.unavailable.warnOfMissing(record);
     else if (kind === 'outdated') {
       this.#context.gauge('outdated_records', ++this.#outdated);
       if (!Number.isInteger(Math.log10(this.#outdated))) return;
-      const advice = 'this is normal after a retry; if keys have changed partitions, set external.version.enable=false';
+      const advice = 'this is normal after a retry; if topics share keys, set external.version.enable=false';
       log.warn({ ...fields, count: this.#outdated }, `skipped records that are older than their documents: ${advice}`);
     } else if (config['behavior.on.malformed.documents'] === 'fail') {
       errors.report(record, new DataError(`the index ${index} refuses the document: ${reason}`));
     } else {
       log.warn(fields, 'skipped a document that the server refuses');
       if (config['behavior.on.malformed.documents'] === 'warn')
-        this.#reportGap(
-          'refused',
-          "the server has refused a document, for a reason that the worker's log names",
-          record,
-        );
+        this.#context.warnings?.reportGap({
+          id: 'refused',
+          message: "the server has refused a document, for a reason that the worker's log names",
+          place: `offset ${offset} of ${topic}-${partition}`,
+        });
     }
-  }
-
-  #reportGap(id: string, message: string, { origin: { topic, partition, offset } }: SinkRecord): void {
-    this.#context.warnings?.reportGap({ id, message, place: `offset ${offset} of ${topic}-${partition}` });
   }
 }

@@ -1,6 +1,7 @@
 import { sslSettings } from '@naru/config';
 import type { SslValues } from '@naru/runtime/certificates';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
+import { lossSetting } from '../../data/loss.ts';
 import { unavailableSettings } from '../unavailable-values.ts';
 
 const tlsPrefix = 'elastic.https.';
@@ -79,6 +80,7 @@ export const searchSettings = {
     anyCase: true,
     doc: 'With SSL, only https URLs are accepted. An https URL always uses TLS.',
   },
+  ...lossSetting,
   ...unavailableSettings,
   ...tlsSettings,
 } as const satisfies PluginSettings;

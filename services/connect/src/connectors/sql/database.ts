@@ -196,7 +196,6 @@ export interface Dialect {
   readonly values: string;
   /** The setting that turns off the checks of foreign keys. */
   readonly ignoreForeignKeys: string;
-  readonly hasNegativeZero: boolean;
   /** Whether a column keeps values of other types than its own. */
   readonly hasDynamicTypes?: boolean;
   /** The statements around a transaction that the server ends after it was idle for so long. 0 sets no limit. */

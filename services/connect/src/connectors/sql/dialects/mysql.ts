@@ -31,7 +31,7 @@ import {
 /** InnoDB's default for the locks of rows. */
 const lockWaitSeconds = 50;
 
-const dialect: Omit<Dialect, 'typeName' | 'hasNegativeZero'> = {
+const dialect: Omit<Dialect, 'typeName'> = {
   quote,
   fold: (name) => name,
   parameter: () => '?',
@@ -174,7 +174,6 @@ export async function openMysql(
   return {
     dialect: {
       ...dialect,
-      hasNegativeZero: !flavor.isMariaDb,
       rowId: flavor.needsKeys ? rowId : undefined,
       typeName: (type, isKey) => typeName(type, isKey, flavor),
       keyTypeNames: (types) => keyTypeNames(types, flavor, 255),

@@ -26,7 +26,6 @@ const dialect: Dialect = {
   fold: (name) => name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase()),
   parameter: (number) => `$${number}`,
   typeName,
-  hasNegativeZero: true,
   values: 'OVERRIDING SYSTEM VALUE VALUES',
   ignoreForeignKeys: 'session_replication_role = replica',
   onConflict,

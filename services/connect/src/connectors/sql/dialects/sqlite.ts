@@ -45,7 +45,6 @@ const dialect: Dialect = {
   fold: (name) => name,
   parameter: () => '?',
   typeName: ({ kind }) => typeNames[kind],
-  hasNegativeZero: false,
   hasDynamicTypes: true,
   values: 'VALUES',
   ignoreForeignKeys: 'foreign_keys = OFF',
