@@ -7,6 +7,10 @@ interface Noted {
   /** The source's own object, by which its listeners may recognize the partition. */
   readonly given: SourceFields;
   readonly partition: SourceFields;
+  /** A frozen object need not be compared with its copy. */
+  readonly isFrozen: boolean;
+  /** A field of the offset, which usually shows at once that the next offset differs. */
+  readonly field: string | undefined;
   offset?: Offset | undefined;
   /** The last offset that differs from `offset`. */
   before?: Offset | undefined;
@@ -25,13 +29,20 @@ export class YieldedPositions {
   /** Returns whether the offset is a new one. */
   note({ partition, offset }: ConnectorOffset): boolean {
     let noted = this.#last;
-    if (noted === undefined || !isSame(noted.partition, partition)) {
+    if (noted === undefined || !((noted.isFrozen && noted.given === partition) || isSame(noted.partition, partition))) {
       const key = identityOf(partition);
-      noted = this.#noted.get(key) ?? { given: partition, partition: { ...partition }, offset: undefined };
+      noted = this.#noted.get(key) ?? {
+        given: partition,
+        partition: { ...partition },
+        isFrozen: Object.isFrozen(partition),
+        field: Object.keys(offset ?? {})[0],
+        offset: undefined,
+      };
       this.#noted.set(key, noted);
       this.#last = noted;
     }
-    if (isSame(noted.offset, offset)) return false;
+    const { field = '' } = noted;
+    if (noted.offset?.[field] === offset?.[field] && isSame(noted.offset, offset)) return false;
     noted.before = noted.offset;
     noted.offset = offset && { ...offset };
     return true;

@@ -5,6 +5,7 @@ import { type SinkConnector, sink } from '../../api/connector.ts';
 import { RetriableError } from '../../api/errors.ts';
 import { javaText } from '../../data/java-text.ts';
 import { jsonText } from '../../data/json.ts';
+import { readable } from '../../data/readable.ts';
 
 const bufferBytes = 1_048_576;
 
@@ -31,7 +32,7 @@ export const FileStreamSink: SinkConnector = sink({
       async put(records) {
         if (lastWrite === undefined && regular !== undefined && task === 0) await endLastLine(regular);
         if (output.errored || output.writableLength > bufferBytes) await drain();
-        const lines = records.map(({ value, valueSchema }) => textOf(value, valueSchema));
+        const lines = records.map(({ value, valueSchema }) => textOf(readable(value, valueSchema), valueSchema));
         lines.push('');
         lastWrite = new Promise((resolve) => output.write(lines.join('\n'), resolve));
       },

@@ -21,7 +21,7 @@ export const FileStreamSource: SourceConnector = source({
   supportsExactlyOnce: ({ file }) => Boolean(file),
   async *read(context) {
     const { config, offsets, signal } = context;
-    const partition = { filename: config.file || 'standard input' };
+    const partition = Object.freeze({ filename: config.file || 'standard input' });
     const chunks = config.file ? follow(config.file, offsets.get(partition), context) : readInput(config, signal);
     for await (const chunk of chunks) {
       if ('offset' in chunk) {
