@@ -90,6 +90,15 @@ test('a row stops if its schema lacks the field, unless the name is optional', a
   expect((await apply('MaskField$Value', { fields: 'SSN?,ssn?' }, record)).value).toEqual({ ...row, ssn: '' });
 });
 
+test('a captured row stops if its masked column is in the key, or has another name', async () => {
+  const keyed = { key: { ssn: secret }, keySchema: struct({ ssn: string }, { name: 't.Key' }), value: row };
+  await expectStop(apply('MaskField$Value', { fields: 'ssn' }, keyed), 'also in the key');
+  const old = { name: 'old', schema: string, formerNames: ['ssn'] };
+  const record = { value: { ...row, old: secret }, valueSchema: { ...rowSchema, fields: [...rowSchema.fields!, old] } };
+  await expectStop(apply('MaskField$Value', { fields: 'ssn' }, record), "renamed to 'old'");
+  expect(JSON.stringify(await apply('MaskField$Value', { fields: 'ssn,old' }, record))).not.toContain(secret);
+});
+
 test('without a schema, a field may be absent, but not spelled differently or nested', async () => {
   const mask = (fields: string, value: object) => apply('MaskField$Value', { fields }, { value });
   expect((await mask('ssn', { id: 1 })).value).toEqual({ id: 1 });

@@ -7,7 +7,7 @@ import { logicalSchemas, type Schema } from '../data/schema.ts';
 import { logicalIdOf } from '../data/types.ts';
 import { bySchema, int64, isFields, kindOf } from '../data/values.ts';
 import { cast } from './cast.ts';
-import { columnOf, editNamed, hidingInKeys } from './named-fields.ts';
+import { columnOf, editNamed, hiding } from './named-fields.ts';
 import {
   type Addition,
   defaultSetting,
@@ -50,7 +50,7 @@ export const ReplaceField = variants({
         exclude.has(name) || (include.size > 0 && !include.has(name)) ? undefined : (renames.get(name) ?? name);
       return { usesDefault: config['replace.null.with.default'], rename };
     });
-    return hidingInKeys(change, excluded, isKey);
+    return hiding(change, excluded, { isKey });
   },
 });
 
@@ -134,7 +134,7 @@ export const MaskField = variants({
       keepsOptional: true,
       replacements: new Map(Array.from(named.values(), (name) => [name, mask])),
     }));
-    return hidingInKeys(change, fields, isKey);
+    return hiding(change, fields, { isKey, coversRows: true });
   },
 });
 

@@ -113,20 +113,35 @@ function hasSimilar(value: unknown, essence: string, depth: number): boolean {
   return Object.keys(value).some((name) => essenceOf(name) === essence || hasSimilar(value[name], essence, depth + 1));
 }
 
-const rowOf = (event: Fields): unknown => event.after ?? event.before;
-
-/** Extends a change that hides the items to the other places where a change event has its key columns. */
-export function hidingInKeys(change: Change, items: readonly string[], isKey: boolean): Change {
+/**
+ * Extends a change that hides the items to the other places where change capture has their values. Removing a key
+ * column from a plain row is common and hides nothing, so only a mask has `coversRows`.
+ */
+export function hiding(change: Change, items: readonly string[], { isKey = false, coversRows = false }): Change {
   const columns = items.map((item) => nameOf(item).column);
+  const checkRenames = bySchema((schema) => {
+    for (const { name, formerNames } of (schemaOfField(schema, 'after') ?? schema).fields ?? []) {
+      const former = formerNames?.find((one) => columns.includes(one));
+      if (former !== undefined && !columns.includes(name))
+        throw new ConnectError(`the hidden column '${former}' was renamed to '${name}': hide that name too`);
+    }
+    return true;
+  });
   return (value, schema, record) => {
     const result = change(value, schema, record);
+    if (schema !== undefined) checkRenames(schema);
     if (isKey) return record.headers.length === 0 ? result : { ...result, headers: keyHeaders(change, record) };
-    const { key } = record;
-    if (!isFields(key) || !isEvent(value, schema)) return result;
+    const { key, keySchema } = record;
+    if (!isFields(key)) return result;
+    const hasRows = isEvent(value, schema);
+    if (!hasRows && !(coversRows && keySchema?.name?.endsWith('.Key'))) return result;
     for (const column of columns) {
-      const has = (row: unknown): boolean =>
-        isFields(row) && Object.hasOwn(row, column) && isDeepStrictEqual(row[column], key[column]);
-      if (getField(key, column) !== null && has(rowOf(value)) && !has(rowOf(result.value as Fields)))
+      if (getField(key, column) === null) continue;
+      const has = (whole: unknown): boolean => {
+        const row = hasRows ? ((whole as Fields).after ?? (whole as Fields).before) : whole;
+        return isFields(row) && isDeepStrictEqual(getField(row, column), key[column]);
+      };
+      if (has(value) && !has(result.value))
         throw new ConnectError(
           `the hidden column '${column}' is also in the key: apply MaskField$Key or ReplaceField$Key to it first, ` +
             'or give the records another key',
