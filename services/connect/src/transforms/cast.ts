@@ -1,7 +1,7 @@
 import { ConnectError, DataError } from '../api/errors.ts';
 import { Decimal } from '../data/decimal.ts';
 import { dateText, javaText } from '../data/java-text.ts';
-import { type LossHandler, lossHandler, lossSetting } from '../data/loss.ts';
+import { type LossHandler, lossSetting, transformLosses } from '../data/loss.ts';
 import { dateMsMax, dayMs, exactDouble, shortestFloat, withScale } from '../data/physical.ts';
 import { readable } from '../data/readable.ts';
 import { logicalSchemas, logicalTypes, type Schema, type SchemaType } from '../data/schema.ts';
@@ -28,7 +28,7 @@ export const Cast = variants({
     ...defaultSetting,
   },
   create({ spec, 'lossy.conversions': mode, 'replace.null.with.default': usesDefault }) {
-    const parsed = parseSpec(spec, lossHandler(mode, undefined));
+    const parsed = parseSpec(spec, transformLosses(mode));
     return skippingNull(
       parsed instanceof Map
         ? editFields({ usesDefault, keepsOptional: true, replacements: parsed })

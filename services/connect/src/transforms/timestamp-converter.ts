@@ -1,6 +1,6 @@
 import { DataError } from '../api/errors.ts';
 import { type DateFormat, javaDateFormat } from '../data/java-date-format.ts';
-import { lossHandler, lossSetting } from '../data/loss.ts';
+import { lossSetting, transformLosses } from '../data/loss.ts';
 import { floorDivide, isMoment } from '../data/moment.ts';
 import { dateMsMax } from '../data/physical.ts';
 import { logicalSchemas, type Schema } from '../data/schema.ts';
@@ -46,7 +46,7 @@ export const TimestampConverter = variants({
     const { field, format: pattern, 'unix.precision': precision, 'replace.null.with.default': usesDefault } = config;
     const format = pattern === '' ? undefined : javaDateFormat(pattern);
     const unit = nanosecondsIn[precision ?? 'milliseconds'];
-    const onLoss = lossHandler(config['lossy.conversions'], undefined);
+    const onLoss = transformLosses(config['lossy.conversions']);
     const inMilliseconds = <T extends Nanoseconds>(ns: T): T => {
       if (typeof ns === 'bigint' && ns % unitNs.milliseconds !== 0n)
         onLoss(

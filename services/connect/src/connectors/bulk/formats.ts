@@ -28,7 +28,7 @@ const newline = Buffer.from('\n');
 /** `isGzipped` applies to the formats that write lines. */
 export async function loadFormat(config: RollingConfig, isGzipped: boolean, columns?: ColumnTypes): Promise<Format> {
   const name = shortName(config['format.class']);
-  const onLoss = lossHandler(config['lossy.conversions'] === 'allow' ? 'allow' : 'fail', undefined);
+  const onLoss = lossHandler(config['lossy.conversions']);
   const schemas = new Schemas({ columns, onLoss, doubleFields: config['double.fields'] });
   if (name === 'avro') return withSchemas(await (await import('./avro.ts')).avroFiles(config['avro.codec']), schemas);
   if (name === 'parquet')

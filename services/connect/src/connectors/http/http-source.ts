@@ -44,7 +44,7 @@ function hasOffsets(config: Config): boolean {
 
 async function* read(context: SourceContext<Config>): AsyncGenerator<SourceItem[]> {
   const { config, offsets, errors, clock } = context;
-  const onLoss = lossHandler(config['lossy.conversions'], context.log);
+  const onLoss = lossHandler(config['lossy.conversions']);
   const endpoint = new Endpoint(context);
   let offset = offsets.get(partition)?.offset?.toString();
   try {

@@ -80,7 +80,7 @@ export class CapturedTable {
     const unique = relation.identity === 'f' ? (primary ?? []) : identityOf(relation);
     const catalog = new Map(current?.columns.map((column) => [positionOf(versions, column), column]));
     const previous = state.memory.fields && new Map(state.memory.fields);
-    const onLoss = lossHandler(config['lossy.conversions'], undefined);
+    const onLoss = lossHandler(config['lossy.conversions']);
     const columns = relation.columns.map(({ name, isIdentity }, index): Column => {
       const type = columnType(types[index] as CatalogType, config, { moneyScale: capture.moneyScale, onLoss });
       const isRequired = unique.includes(index) || (catalog.get(index)?.isRequired ?? previous?.get(name) ?? false);

@@ -47,8 +47,8 @@ class SearchTask implements KeyedTask {
   constructor(context: SinkContext<SearchConfig>) {
     this.#context = context;
     this.#client = new SearchClient(context.config, context.signal);
-    const { config, log } = context;
-    const onLoss = lossHandler(config['lossy.conversions'], log);
+    const { config } = context;
+    const onLoss = lossHandler(config['lossy.conversions']);
     this.#scope = { config, unavailable: new UnavailableValues(context), onLoss };
     this.#fractions = new Fractions(this.#client);
     this[keyed] = config['behavior.on.null.values'] === 'delete' && !config['key.ignore'];

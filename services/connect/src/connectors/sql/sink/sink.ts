@@ -86,7 +86,7 @@ class SqlSinkTask implements KeyedTask {
       config,
       log,
       zone: new TimeZone(config['db.timezone']),
-      onLoss: lossHandler(config['lossy.conversions'] === 'allow' ? 'allow' : 'fail', log),
+      onLoss: lossHandler(config['lossy.conversions']),
       formats: new ColumnFormats(config),
       refusedChanges: new Set(),
       localColumns: new Set(),

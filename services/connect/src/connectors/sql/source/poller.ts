@@ -46,7 +46,7 @@ export class Poller {
   #repairing: { readonly repair: Repair | undefined } | undefined;
 
   constructor(context: SourceContext<Config>, database: Database, table?: TableName) {
-    const { config, log, clock } = context;
+    const { config, clock } = context;
     const { query, mode, 'timestamp.initial': initial, 'db.timezone': zoneName } = config;
     const address = parseUrl(config['connection.url']);
     const zone = new TimeZone(zoneName);
@@ -61,7 +61,7 @@ export class Poller {
         );
       },
       zeroDate: address.product === 'mysql' ? address.zeroDate : undefined,
-      onLoss: lossHandler(config['lossy.conversions'], log),
+      onLoss: lossHandler(config['lossy.conversions']),
     };
     const isTimed = mode.startsWith('timestamp');
     this.#horizon = new Horizon({
