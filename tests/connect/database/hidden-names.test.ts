@@ -33,10 +33,10 @@ async function createShop(definition: string, settings: Record<string, string>) 
     const [end] = await admin.listOffsets([{ topic: name, partition: 0, spec: 'latest' }]);
     return (await stage.read(name, Number(end?.offset))).map(({ key, value }) => `${key} ${value}`).join('\n');
   };
-  return { run, start, stop, output };
+  return { config, run, start, stop, output };
 }
 
-describe.for(['running', 'stopped'])('while the connector is %s', (state) => {
+describe('after a migration', () => {
   const rename = (from: string, to: string): string => `ALTER TABLE users RENAME ${from} TO ${to}`;
   const update = (name: string): string => `UPDATE ${name} SET name = 'shown2'`;
   const partition = `CREATE TABLE two PARTITION OF users FOR VALUES IN (2); ${insert('users', 2)}`;
@@ -46,6 +46,7 @@ describe.for(['running', 'stopped'])('while the connector is %s', (state) => {
     ['a column of a renamed table', plain, column, `${rename('', 'people')}; ${update('people')}`, true],
     ['a column in a renamed schema', plain, column, `ALTER SCHEMA shop RENAME TO store; ${update('users')}`, true],
     ['a column of partitions', parted, column, `${rename('ssn', 'a')}; ${partition}`, true],
+    ['a column of partitions while running', parted, column, `${rename('ssn', 'a')}; ${partition}`, true],
     ['a column of a short-lived partition', parted, column, `${partition}; DROP TABLE two`, true],
     [
       'a column outside of an include list',
@@ -57,19 +58,21 @@ describe.for(['running', 'stopped'])('while the connector is %s', (state) => {
     ['a renamed table', plain, table, `${rename('', 'people')}; ${update('people')}`, false],
     ['partitions', parted, table, `${partition}; ALTER TABLE users DETACH PARTITION rest; ${update('rest')}`, false],
     [
-      'a new table of a renamed schema',
+      'a new table of a renamed schema while running',
       plain,
       { 'schema.exclude.list': 'shop' },
       `ALTER SCHEMA shop RENAME TO store; CREATE TABLE two (LIKE users INCLUDING ALL); ${insert('two', 2)}`,
       false,
     ],
-  ])('hides %s', async ([, definition, settings, migration, isShown]) => {
+  ])('hides %s', async ([name, definition, settings, migration, isShown]) => {
+    // A stopped connector sees no intermediate state of the catalog, and a running one sees changes before its survey.
+    const isStopped = !name.endsWith('while running');
     const { run, start, stop, output } = await createShop(definition, settings);
     await start();
     await output();
-    if (state === 'stopped') await stop();
+    if (isStopped) await stop();
     await run(migration);
-    if (state === 'stopped') await start();
+    if (isStopped) await start();
     const text = await output();
     expect(text + stage.worker.logs()).not.toContain('SECRET');
     expect(text.includes('shown2')).toBe(isShown);
@@ -99,6 +102,25 @@ it('stops at an entry that matches nothing, unless it names a future table', asy
   expect(await output()).toContain('shown1');
   await run('CREATE TABLE later (id int PRIMARY KEY, social text)');
   expect(await stage.failureOf(task)).toContain('shop.later.ssn in column.exclude.list matches no column');
+});
+
+it('hides a column that takes the name of a dropped one', async () => {
+  const { run, start, stop, output } = await createShop(plain, column);
+  await start();
+  await output();
+  await run('ALTER TABLE users DROP name');
+  await output();
+  await stop();
+  await run('ALTER TABLE users RENAME ssn TO name; UPDATE users SET id = 2');
+  await start();
+  expect(await output()).not.toContain('SECRET');
+});
+
+it('does not take a table that 0.9.1 has captured for a future one', async () => {
+  const { config, start } = await createShop(plain, { 'column.exclude.list': 'shop.people.ssn' });
+  const partition = { server: 'db', table: 'shop.people' };
+  await stage.worker.worker.alterOffsets(config, [{ partition, offset: { gone: true } }]);
+  expect(await stage.failureOf(await start())).toContain('matches no column');
 });
 
 it('keeps an excluded key out of records', async () => {

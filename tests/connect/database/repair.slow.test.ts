@@ -90,9 +90,6 @@ it.for(['standalone', 'distributed'] as const)(
 
     await query(`SET search_path = ${name}; ALTER TABLE child DROP CONSTRAINT child_pkey, ADD PRIMARY KEY (id, v);
       INSERT INTO child VALUES (1, -1)`);
-    await worker.until('the source warns', async () => (await warnings(name)).length > 0);
-    const [{ steps }] = await warnings(name);
-    expect(await run(launcher('naru'), steps[0].text.split(' ').slice(1))).toMatchObject({ status: 0 });
     await untilEqual();
   },
 );

@@ -20,9 +20,8 @@ export function entriesOf(config: Config): Entry[] {
   );
 }
 
-/** Whether the entry is the name itself, with or without escaped dots. */
-export const isLiteral = ({ pattern }: Entry, name: string): boolean =>
-  pattern.replace(/\\\.|\[\.\]/g, '.').toLowerCase() === name.toLowerCase();
+/** Returns the name that an entry spells out, with or without escaped dots. */
+export const literalOf = ({ pattern }: Entry): string => pattern.replace(/\\\.|\[\.\]/g, '.');
 
 /** Returns a test for each part of a pattern that ends before a dot. */
 function prefixesOf(pattern: string): ((name: string) => boolean)[] {

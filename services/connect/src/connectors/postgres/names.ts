@@ -4,14 +4,14 @@ import type { SourceContext, SourceItem } from '../../api/connector.ts';
 import type { SourceFields } from '../../api/record.ts';
 import { isTableOfSink } from '../sql/own-tables.ts';
 import { fullName, type Kin, readKin, readSchemas } from './catalog.ts';
-import { checkUnmatched, type Entry, entriesOf, isLiteral, type ListKind } from './lists.ts';
+import { checkUnmatched, type Entry, entriesOf, type ListKind, literalOf } from './lists.ts';
 import type { Relation } from './pgoutput.ts';
 import type { Config } from './settings.ts';
 
 type Table = Pick<Relation, 'id' | 'schema' | 'name'>;
 type Name = readonly [schema: string, table: string];
 
-/** Each list has the current name first. */
+/** Each list has the current name first, which is empty for a dropped column. */
 interface Past {
   readonly own: readonly Name[];
   /** The names of the partitioned tables to which it has belonged. */
@@ -82,7 +82,7 @@ export class Names {
   isIncluded(table: Table, name: string, number?: number): boolean {
     if (!this.#hasColumns) return true;
     const past = this.#pastWith(table);
-    const known = number ? past.columns[number] : Object.values(past.columns).findLast(([now]) => now === name);
+    const known = number ? past.columns[number] : Object.values(past.columns).find(([now]) => now === name);
     const isSpelledOut = this.#isSpelledOut('column', `${fullName(table)}.${name}`);
     const names = qualified(past, union([name], isSpelledOut ? [] : known));
     return this.#includes('column', names) && !this.#excludes('column', names);
@@ -127,7 +127,12 @@ export class Names {
     this.#matched = found.map(idOf);
     this.#partitioned = tables.filter(({ isPartitioned }) => isPartitioned);
     this.unmatched = this.#entries.filter((entry) => !found.includes(entry));
-    for (const entry of this.unmatched) checkUnmatched(entry, names.schema, names.table);
+    for (const entry of this.unmatched) {
+      // A table with an offset is not a future one. Up to 0.9.1, its new name was not noted.
+      const table = literalOf(entry).split('.', 2).join('.');
+      const offset = this.#context.offsets.get({ server: this.#context.config['topic.prefix'], table });
+      checkUnmatched(entry, names.schema, offset ? [table] : names.table);
+    }
     this.#storeSchemas();
   }
 
@@ -199,8 +204,9 @@ export class Names {
   #withCurrentNames({ id, schemaId, name, columns }: Kin): Past {
     const past = this.#pastOf(id);
     const own = (this.#schemas[schemaId] ?? []).map((schema): Name => [schema, name]);
-    const now = Object.entries(columns).map(([number, one]) => [number, union([one], past.columns[Number(number)])]);
-    return { ...past, own: union(own, past.own), columns: { ...past.columns, ...Object.fromEntries(now) } };
+    const numbers = Object.keys({ ...past.columns, ...columns }).map(Number);
+    const now = numbers.map((number) => [number, union([columns[number] ?? ''], past.columns[number])]);
+    return { ...past, own: union(own, past.own), columns: Object.fromEntries(now) };
   }
 
   /** Only a table that an entry matches has an offset. */
@@ -261,7 +267,7 @@ export class Names {
   }
 
   #isSpelledOut(kind: ListKind, name: string): boolean {
-    return this.#listed(`${kind}.include.list`).some((entry) => isLiteral(entry, name));
+    return this.#listed(`${kind}.include.list`).some((entry) => literalOf(entry).toLowerCase() === name.toLowerCase());
   }
 }
 
