@@ -108,7 +108,9 @@ it('hides a column that takes the name of a dropped one', async () => {
   const { run, start, stop, output } = await createShop(plain, column);
   await start();
   await output();
+  await stop();
   await run('ALTER TABLE users DROP name');
+  await start();
   await output();
   await stop();
   await run('ALTER TABLE users RENAME ssn TO name; UPDATE users SET id = 2');

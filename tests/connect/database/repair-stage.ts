@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
 import type { Repair } from '../../../services/connect/src/api/repairs.ts';
+import { parseRepair } from '../../../services/connect/src/repairs/repair-log.ts';
 import { type WarningView, warningViews } from '../../../services/connect/src/rest/warning-views.ts';
 import { type Json, json, type Stage } from './stage.ts';
 
@@ -21,7 +22,7 @@ export function repairStage(stage: Stage<AsyncDisposable>) {
 
   async function lastRepair(topic: string): Promise<Repair | undefined> {
     const records = await stage.read('connect-repairs', 1);
-    return records.map(({ value }) => json(value)).findLast((repair) => repair.topic === topic);
+    return records.map(({ value }) => parseRepair(String(value))).findLast((repair) => repair?.topic === topic);
   }
 
   /** Waits for the end of a repair of a topic with one partition, and returns the values between its offsets. */

@@ -12,9 +12,20 @@ const pollMs = 50;
 /** Each refusal is an entry in the audit log of a broker. */
 const forbiddenMs = 60_000;
 
+/**
+ * Sinks up to 0.9.1 would take an automatic repair for an operator's, and delete rows that they do not own. They skip
+ * a record without `start`, and with a key of its own, compaction leaves them the last repair that they understand.
+ */
+export function recordOf(repair: Repair): { key: string; value: string } {
+  if (!repair.isAutomatic) return { key: repair.topic, value: JSON.stringify(repair) };
+  const { start, ...rest } = repair;
+  return { key: `${repair.topic} automatic`, value: JSON.stringify({ ...rest, automaticStart: start }) };
+}
+
 /** Returns undefined unless the text is an announcement. */
 export function parseRepair(text: string): Repair | undefined {
-  const fields = fieldsIn(text);
+  const { automaticStart, ...rest } = fieldsIn(text);
+  const fields: Record<string, unknown> = { start: automaticStart, ...rest };
   const { topic, topicId = '', id, connector, tables, start, end = [], removalId = 0 } = fields;
   const isValid = [[topic, topicId, connector], tables].every(isTexts) && [[id, removalId], start, end].every(isCounts);
   return isValid && isTopicName(topic as string) ? (fields as unknown as Repair) : undefined;
@@ -59,7 +70,7 @@ export class RepairLog {
       configs: { 'cleanup.policy': 'compact' },
     });
     this.#producer ??= client.producer({ lingerMs: 0 });
-    await this.#producer.send({ topic: this.topic, partition: 0, key: repair.topic, value: JSON.stringify(repair) });
+    await this.#producer.send({ topic: this.topic, partition: 0, ...recordOf(repair) });
   }
 
   async #readUnlessForbidden(): Promise<void> {
