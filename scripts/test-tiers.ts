@@ -120,6 +120,7 @@ const system = [
 const connect = [
   'tests/connect/database/sql-own-tables.test.ts',
   'tests/connect/http/http.test.ts',
+  'tests/connect/oracle/histories.test.ts',
   'tests/connect/tasks/sink.test.ts',
   'tests/connect/tasks/source.test.ts',
   'tests/connect/tasks/user-code.test.ts',

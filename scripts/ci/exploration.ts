@@ -42,9 +42,9 @@ export const searches: readonly Search[] = [
   },
   {
     name: 'connect',
-    description: 'All connectors against their servers, with more generated values and histories',
+    description: 'All connectors against their servers, with more generated values',
     command:
-      'NARU_HISTORY_SEED={seed} NARU_ORACLE_SEED={seed} NARU_SEED={seed} NARU_HISTORIES=500 NARU_ORACLE_VALUES=25 NARU_SERDE_VALUES=50000 npm run test:connect -- --shard {shard}',
+      'NARU_ORACLE_SEED={seed} NARU_SEED={seed} NARU_ORACLE_VALUES=25 NARU_SERDE_VALUES=50000 npm run test:connect -- --shard {shard}',
     minutes: 20,
     shardsCount: 8,
     programs: connectServers,
@@ -99,6 +99,15 @@ export const searches: readonly Search[] = [
     description: 'Copies of databases through generated histories',
     command: 'node tests/connect/lives/run-lives.ts --seed {seed} --lives 25 --parallel 1',
     minutes: 5,
+    programs: connectServers,
+  },
+  {
+    name: 'histories',
+    description: 'Generated tables, writers, converters and transforms, whose copies the database compares',
+    command: ['--histories 72', '--histories 24 --database 18', '--histories 24 --database MySQL']
+      .map((flags) => `node tests/connect/oracle/run-histories.ts --seed {seed} ${flags}`)
+      .join(' && '),
+    minutes: 6,
     programs: connectServers,
   },
   {

@@ -1,238 +1,213 @@
-// Plays many histories at once through one worker, with a capture connector and a sink for each converter.
+// Plays many histories at once through one worker. Each has its own source and sink, because either may stop.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { SeededRandom } from '@naru/runtime/simulated';
-import type pg from 'pg';
+import { setTimeout as delay } from 'node:timers/promises';
 import { waitUntil } from '../../harness/wait.ts';
 import { call, startRegistry } from '../../schema-registry/harness.ts';
-import type { PostgresServer } from '../database/postgres-server.ts';
+import type { Session } from '../database/databases.ts';
 import { ConnectCluster, type Settings, type WorkerProcess } from '../harness/worker-process.ts';
+import { differenceOf } from './comparison.ts';
 import { History, rounds } from './history.ts';
+import { marker, type Place, paceMs } from './pipeline.ts';
+import { password, type Site } from './sites.ts';
 
 export interface Outcome {
-  readonly history: History;
-  /** A row that only one of the tables has, or undefined if they are equal. */
-  readonly difference: string | undefined;
-  /** The error or the warning that tells of a difference. */
-  readonly report: string | undefined;
+  readonly seed: number;
+  /** The last three are faults. An `outage` is an error without an obstacle, or one that names no cause. */
+  readonly kind: 'equal' | 'stopped' | 'different' | 'leaked' | 'outage';
+  /** The seed, the kind, the features, and the difference or the error. */
+  readonly text: string;
 }
 
-/** Each is the name of a converter, and in lower case that of a schema, a connector, a slot and a publication. */
-const formats = ['Json', 'Avro', 'Protobuf', 'JsonSchema'];
-const lanes = formats.map((format) => format.toLowerCase());
+export interface RunOptions {
+  /** The directory of the release whose worker runs. The default is this checkout. */
+  readonly release?: string | undefined;
+  /** Whether the worker is killed during the snapshots, and again with the server. */
+  readonly hasCrashes?: boolean;
+  readonly without?: readonly string[];
+}
+
+export const isFault = ({ kind }: Outcome): boolean => kind !== 'equal' && kind !== 'stopped';
+
 /** How long differences must last while nothing moves. */
 const patienceMs = 30_000;
+const programmingError = /TypeError|RangeError|ReferenceError|undefined|\[object /;
 
-const laneOf = (seed: number): string => lanes[seed % lanes.length] as string;
-const topicOf = ({ table }: History): string => `my-db.${table}`;
-/** A history that may stop its sink has one of its own, which starts at the end. */
-const isAlone = ({ features }: History): boolean => features.has('rename-key') || features.has('truncate-spread');
-const sinkOf = (history: History): string => `copy-${isAlone(history) ? history.seed : laneOf(history.seed)}`;
-
-export async function runHistories(
-  server: PostgresServer,
-  seeds: readonly number[],
-  without: readonly string[],
-): Promise<Outcome[]> {
-  // Protobuf cannot tell a null array from an empty one, of which its converter warns.
-  const histories = seeds.map(
-    (seed) => new History(seed, laneOf(seed), laneOf(seed) === 'protobuf' ? [...without, 'arrays'] : without),
-  );
-  const random = new SeededRandom(`run ${seeds[0]}`);
-  await using cluster = await ConnectCluster.start();
-  await using registry = await startRegistry(cluster.brokers.bootstrapServers);
-  await call(registry.url, 'PUT /config', { compatibility: 'NONE' });
-  const named = histories.filter(({ features }) => !features.has('korean'));
-  const topics = named.map((one) => ({ name: topicOf(one), partitions: one.features.has('spread') ? 3 : 1 }));
-  await cluster.client.admin().createTopics(topics).orThrow();
-  for (const history of named) {
-    const { seed, features } = history;
-    if (laneOf(seed) === 'avro' && !features.has('incompatible') && !without.includes('backward'))
-      await call(registry.url, `PUT /config/${topicOf(history)}-value`, { compatibility: 'BACKWARD' });
-  }
-  await server.query(`ALTER DATABASE postgres SET timezone = 'Asia/Seoul'; CREATE SCHEMA copy`);
-  // The connector maintains the publications of half of the lanes. The others have each table from its creation.
-  const parity = random.nextInt(2);
-  for (const [i, lane] of lanes.entries()) {
-    const publication = `CREATE PUBLICATION ${lane} FOR TABLES IN SCHEMA ${lane} WITH (publish_via_partition_root)`;
-    await server.query(`CREATE SCHEMA ${lane}; ${i % 2 === parity ? publication : ''}`);
-  }
-  const play = (round: number): Promise<void> =>
-    withSession(server, async (session) => {
-      const queues = histories.map(({ transactions }) => [...(transactions[round] ?? [])]);
-      while (queues.some((queue) => queue.length > 0))
-        for (const sql of queues.flatMap((queue) => queue.splice(0, 1))) await session.query(`BEGIN; ${sql}; COMMIT`);
-    });
-  await play(0);
-  const connectors = formats.flatMap((format) => connectorsOf(format, histories, server, registry.url));
-  await using worker = await cluster.startWorker({
-    connectors: connectors.filter((one) => !one.topics),
-    settings: { 'offset.flush.interval.ms': 1_000 },
-  });
-  const run = { server, cluster, worker, histories };
-  const crash = async (meanwhile: () => Promise<void>): Promise<void> => {
-    await worker.kill();
-    await meanwhile();
-    for (const lane of lanes) await cluster.expireMembers(`connect-copy-${lane}`);
-    await worker.start();
-  };
-  // The first kill falls into the snapshots. The second follows a round at once, and takes the server with it.
-  const hasBegun = async (): Promise<boolean> => (await endOffsets(run)).some(({ offset = 0n }) => offset > 0);
-  await waitUntil(hasBegun, patienceMs, 500);
-  await Promise.all([play(1), crash(async () => {})]);
-  const missed = 3 + random.nextInt(rounds - 3);
-  for (let round = 2; round < rounds; round++) {
-    if (round === missed) await crash(() => server.kill().then(() => server.start().then(() => play(round))));
-    else await untilCaptured(run).then(() => play(round));
-  }
-  await untilCaptured(run);
-  for (const sink of connectors.filter((one) => one.topics)) await worker.putConnector(String(sink.name), sink);
-  return await settle(run);
-}
-
-function connectorsOf(format: string, all: readonly History[], server: PostgresServer, url: string): Settings[] {
-  const lane = format.toLowerCase();
-  const histories = all.filter(({ seed }) => laneOf(seed) === lane);
-  const paceMs = 300 + 15 * all.length;
-  const common: Record<string, string> = { 'errors.tolerance': 'all', 'errors.log.enable': 'true' };
-  for (const part of ['key', 'value']) {
-    common[`${part}.converter`] = `${format}Converter`;
-    if (format !== 'Json') common[`${part}.converter.schema.registry.url`] = url;
-  }
-  const source = {
-    ...common,
-    ...server.captureSettings,
-    name: lane,
-    'connector.class': 'PostgresSource',
-    'topic.prefix': 'my-db',
-    'schema.name.adjustment.mode': 'avro',
-    'slot.name': lane,
-    'publication.name': lane,
-    'publication.autocreate.mode': 'filtered',
-    'publish.via.partition.root': 'true',
-    'schema.include.list': lane,
-    'table.exclude.list': '.*_(low|high|late)',
-    'lossy.conversions': 'fail',
-    'skipped.operations': 'none',
-    'snapshot.on.schema.change': 'true',
-    'incremental.snapshot.part.ms': paceMs,
-    'heartbeat.interval.ms': paceMs,
-  };
-  const alone = histories.filter(isAlone).map(({ name }) => name);
-  const sinks = [...Map.groupBy(histories, sinkOf)].map(([name, [first]]) => ({
-    ...common,
-    ...server.sqlSettings,
-    name,
-    'connector.class': 'SqlSink',
-    ...(first && isAlone(first)
-      ? { topics: topicOf(first) }
-      : {
-          'topics.regex': `my-db.${lane}[.](?!(?:${alone.join('|')})$).*`,
-          'consumer.override.metadata.max.age.ms': 2 * paceMs,
-        }),
-    'table.name.format': `copy.\${source.table}`,
-    'insert.mode': 'upsert',
-    'pk.mode': 'record_key',
-    'delete.enabled': 'true',
-    'truncate.enabled': 'true',
-    'schema.evolution': 'basic',
-    // A task that was killed has not seen the source gain a zone.
-    'auto.evolve.time.zone': 'true',
-    'errors.restart.max': 0,
-  }));
-  return [source, ...sinks];
+/** A history with its connectors. */
+interface Play {
+  readonly history: History;
+  readonly place: Place;
+  /** The connectors that have been started. */
+  readonly connectors: Map<string, Settings>;
+  refusal?: string | undefined;
+  error?: string | undefined;
+  difference?: string | undefined;
+  /** Whether a difference has outlasted the patience. The history then ends, because a repair could hide it. */
+  isOver?: boolean;
 }
 
 interface Run {
-  readonly server: PostgresServer;
+  readonly site: Site;
   readonly cluster: ConnectCluster;
   readonly worker: WorkerProcess;
-  readonly histories: readonly History[];
+  readonly plays: readonly Play[];
 }
 
-async function withSession<T>(server: PostgresServer, work: (session: pg.Client) => Promise<T>): Promise<T> {
-  const session = await server.connect();
-  return work(session).finally(() => session.end());
-}
-
-function untilCaptured({ server, worker }: Run): Promise<void> {
-  return withSession(server, async (session) => {
-    const [{ lsn }] = (await session.query('SELECT pg_current_wal_flush_lsn() AS lsn')).rows;
-    const sql = 'SELECT FROM pg_replication_slots WHERE confirmed_flush_lsn >= $1 AND NOT temporary';
-    await worker.until('all is captured', async () => (await session.query(sql, [lsn])).rowCount === lanes.length);
+export async function runHistories(site: Site, seeds: readonly number[], options: RunOptions = {}): Promise<Outcome[]> {
+  const { release, hasCrashes = false, without } = options;
+  await using cluster = await ConnectCluster.start();
+  await using registry = await startRegistry(cluster.brokers.bootstrapServers);
+  await using lenient = await startRegistry(cluster.brokers.bootstrapServers, { 'kafkastore.topic': '_lenient' });
+  await call(lenient.url, 'PUT /config', { compatibility: 'NONE' });
+  await using worker = await cluster.startWorker({
+    ...(release && { command: [join(release, 'bin/naru'), 'connect'] }),
+    settings: { 'offset.flush.interval.ms': 2 * paceMs },
   });
-}
-
-async function endOffsets({ cluster, histories }: Run) {
-  await using admin = cluster.client.admin();
-  const spread = histories.filter(({ features }) => features.has('spread')).map(topicOf);
-  const topics = (await admin.listTopics()).map(({ name }) => name).filter((name) => name.startsWith('my-db.'));
-  return await admin.listOffsets(
-    topics.flatMap((topic) =>
-      (spread.includes(topic) ? [0, 1, 2] : [0]).map((partition) => ({ topic, partition, spec: 'latest' as const })),
-    ),
-  );
-}
-
-/** Returns the number of records that the sinks have written, and whether those that have not failed are at the end. */
-async function progressOf(run: Run): Promise<{ written: bigint; isIdle: boolean; failures: Map<string, string> }> {
-  await using admin = run.cluster.client.admin();
-  const failures = new Map<string, string>();
-  const committed = new Map<string, bigint>();
-  for (const sink of new Set(run.histories.map(sinkOf))) {
-    const task = (await run.worker.status(sink))?.tasks[0];
-    if (task?.state === 'FAILED') failures.set(sink, String(task.trace?.split('\n')[0]));
-    for (const { topic, partition, offset = 0n } of await admin.listConsumerGroupOffsets(`connect-${sink}`))
-      committed.set(`${topic} ${partition}`, offset);
+  const plays = await Array.fromAsync(seeds, async (seed): Promise<Play> => {
+    const history = new History(seed, site.catalog, without);
+    const { topic, draws } = history;
+    const partitions = draws.has('spread') ? 3 : 1;
+    if (topic)
+      await cluster.client
+        .admin()
+        .createTopics([{ name: topic, partitions }])
+        .orThrow();
+    const registryUrl = (draws.has('any-schema') ? lenient : registry).url;
+    return { history, place: { ...(await site.prepare(history)), registryUrl }, connectors: new Map() };
+  });
+  const run = { site, cluster, worker, plays };
+  await playRound(run, 0);
+  await startConnectors(run, 0);
+  await settle(run, 0);
+  await Promise.all([playRound(run, 1), startConnectors(run, 1).then(() => hasCrashes && crash(run))]);
+  const missed = 3 + ((seeds[0] ?? 0) % (rounds - 3));
+  for (let round = 2; round < rounds; round++) {
+    const restart = (): Promise<void> => site.server.kill().then(() => site.server.start());
+    if (hasCrashes && round === missed) await crash(run, () => restart().then(() => playRound(run, round)));
+    else await playRound(run, round);
+    await (round === 2 ? settle(run, round) : delay(2 * paceMs));
   }
-  const stopped = run.histories.filter((history) => failures.has(sinkOf(history))).map(topicOf);
-  const isIdle = (await endOffsets(run)).every(
-    ({ topic, partition, offset = 0n }) =>
-      stopped.includes(topic) || offset <= (committed.get(`${topic} ${partition}`) ?? 0),
-  );
-  return { written: [...committed.values()].reduce((sum, offset) => sum + offset, 0n), isIdle, failures };
+  await startConnectors(run, rounds - 1);
+  await settle(run, rounds - 1);
+  // A restart must not pass over the cause of an error, and late records must not spoil an equal copy.
+  for (const { connectors } of plays.filter(({ error }) => error))
+    for (const name of connectors.keys())
+      await worker.request('POST', `/connectors/${name}/restart?includeTasks=true&onlyFailed=true`);
+  await delay(4 * paceMs);
+  await settle(run, rounds - 1);
+  const published = await publishedText(run);
+  if (published.includes(password)) throw new Error(`a password was published: ${around(published, password)}`);
+  return plays.map((play) => outcomeOf(play, published));
 }
 
-export const isAcceptable = ({ history, difference, report }: Outcome): boolean =>
-  difference === undefined || (report !== undefined && history.mayBeReported);
+const around = (text: string, part: string): string =>
+  JSON.stringify(text.slice(Math.max(0, text.indexOf(part) - 80), text.indexOf(part) + 40));
 
-/** DDL is noticed with a delay, so the tables are compared until the outcomes are acceptable or nothing moves. */
-async function settle(run: Run): Promise<Outcome[]> {
-  let outcomes: Outcome[] = [];
+function outcomeOf({ history: { draws, mayStop }, error, difference }: Play, published: string): Outcome {
+  const { seed, features } = draws;
+  const outcome = (kind: Outcome['kind'], detail = ''): Outcome => ({
+    ...{ seed, kind },
+    text: `${seed} ${kind} (${[...features].join(' ')}): ${detail}`,
+  });
+  const secret = `${marker}-${seed}-`;
+  if (published.includes(secret)) return outcome('leaked', around(published, secret));
+  if (error) return outcome(mayStop && !programmingError.test(error) ? 'stopped' : 'outage', error);
+  return difference ? outcome('different', difference) : outcome('equal');
+}
+
+async function playRound({ site, plays }: Run, round: number): Promise<void> {
+  const playOne = async ({ history }: Play): Promise<void> => {
+    await using stack = new AsyncDisposableStack();
+    const sessions: Session[] = [];
+    for (const step of history.steps[round] ?? []) {
+      if (step === 'pause') {
+        await delay(2 * paceMs);
+        continue;
+      }
+      const [index, sql] = step;
+      sessions[index] ??= stack.use(await site.connect(history, 'write'));
+      const session = sessions[index];
+      await session.query(sql).catch((cause) => {
+        throw new Error(`seed ${history.draws.seed} (${[...history.draws.features]}): ${cause}: ${sql}`, { cause });
+      });
+    }
+  };
+  await Promise.all(plays.filter(({ isOver }) => !isOver).map(playOne));
+}
+
+/** An `eager` source starts while its table is written, and a sink with a `backlog` after the last change. */
+async function startConnectors({ worker, plays }: Run, round: number): Promise<void> {
+  for (const play of plays) {
+    const { history, place, connectors } = play;
+    const { draws, pipeline, table, copy, topic } = history;
+    const due: [string, Settings][] = [];
+    if (round === (draws.has('eager') ? 1 : 0)) due.push([pipeline.name, pipeline.source(place, table)]);
+    if (round === (draws.has('backlog') ? rounds - 1 : 0))
+      due.push([`${pipeline.name}-copy`, pipeline.sink(place, copy, topic)]);
+    for (const [name, settings] of due)
+      await worker.putConnector(name, settings).then(
+        () => connectors.set(name, settings),
+        (error) => (play.refusal = String(error)),
+      );
+  }
+}
+
+/** A standalone worker keeps the offsets of its connectors, but not their settings. */
+async function crash({ worker, cluster, plays }: Run, meanwhile?: () => Promise<void>): Promise<void> {
+  await worker.kill();
+  await meanwhile?.();
+  await worker.start();
+  for (const play of plays)
+    for (const [name, settings] of play.connectors) {
+      await cluster.expireMembers(`connect-${name}`);
+      await worker.putConnector(name, settings).catch((error) => (play.refusal = String(error)));
+    }
+}
+
+async function errorOf(worker: WorkerProcess, { connectors, refusal }: Play): Promise<string | undefined> {
+  for (const name of connectors.keys()) {
+    const status = await worker.status(name);
+    const failed = [status?.connector, ...(status?.tasks ?? [])].find((one) => one?.state === 'FAILED');
+    if (failed) return `${name}: ${failed.trace?.split('\n')[0]}`;
+  }
+  return refusal;
+}
+
+/** Waits until each copy is equal or has a failed task, or until nothing moves. */
+async function settle({ site, worker, plays }: Run, round: number): Promise<void> {
+  await using stack = new AsyncDisposableStack();
+  const pending = new Map<Play, Session>();
+  for (const play of plays.filter(({ isOver, connectors, refusal }) => !isOver && (connectors.size === 2 || refusal)))
+    pending.set(play, stack.use(await site.connect(play.history, 'compare')));
   let moved = { mark: '', atMs: 0 };
   const isSettled = async (): Promise<boolean> => {
-    const { written, isIdle, failures } = await progressOf(run);
-    const mark = `${written} ${run.worker.output.length}`;
+    for (const [play, session] of pending) {
+      play.error = await errorOf(worker, play);
+      play.difference = play.error ? undefined : await differenceOf(session, play.history, round, site.catalog.isMysql);
+      if (play.difference === undefined) pending.delete(play);
+    }
+    // Warnings are repeated while nothing moves.
+    const mark = `${plays.map(({ difference }) => difference)} ${worker.output.split('"level":"info"').length}`;
     if (mark !== moved.mark) moved = { mark, atMs: performance.now() };
-    const isOver = performance.now() > moved.atMs + patienceMs;
-    if (!isIdle && !isOver) return false;
-    const lines = readFileSync(join(run.worker.directory, 'output.txt'), 'utf8').split('\n');
-    const reports = lines.filter((line) => /skipped a record|may keep rows/.test(line));
-    outcomes = await withSession(run.server, (session) =>
-      Array.fromAsync(run.histories, async (history) => ({
-        history,
-        difference: await differenceOf(session, history),
-        report: failures.get(sinkOf(history)) ?? reports.find((line) => line.includes(history.table)),
-      })),
-    );
-    return isOver || outcomes.every(isAcceptable);
+    return pending.size === 0 || performance.now() > moved.atMs + patienceMs;
   };
-  await waitUntil(isSettled, 20 * patienceMs, 500 + 10 * run.histories.length);
-  return outcomes;
+  await waitUntil(isSettled, 10 * patienceMs, 2 * paceMs);
+  for (const play of pending.keys()) play.isOver = true;
 }
 
-/** The server compares the columns that the source has now. It widens both sides to a common type. */
-async function differenceOf(session: pg.Client, { table, name }: History): Promise<string | undefined> {
-  const columnsOf = async (relation: string): Promise<string[]> => {
-    const sql = 'SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped';
-    return (await session.query(sql, [relation])).rows.map(({ attname }) => attname);
-  };
-  const [columns, copied] = [await columnsOf(table), await columnsOf(`copy.${name}`)];
-  const source = `SELECT ${columns} FROM ${table}`;
-  // The sink creates a table or a column only for a record that has it.
-  const copy = `SELECT ${columns.map((one) => (copied.includes(one) ? one : `NULL AS ${one}`))}
-    ${copied.length > 0 ? `FROM copy.${name}` : 'WHERE false'}`;
-  const sql = `SELECT 'missing ' || to_json(t) AS row FROM (${source} EXCEPT ALL ${copy}) t
-    UNION ALL SELECT 'extra ' || to_json(t) FROM (${copy} EXCEPT ALL ${source}) t LIMIT 1`;
-  return session.query(sql).then(({ rows }) => rows[0]?.row.slice(0, 200), String);
+/** Returns the content of all topics, the worker's log and offsets, and the status of each connector. */
+async function publishedText({ cluster, worker, plays }: Run): Promise<string> {
+  const parts: unknown[] = [readFileSync(join(worker.directory, 'output.txt')), ...plays.map(({ refusal }) => refusal)];
+  for (const name of plays.flatMap(({ connectors }) => [...connectors.keys()]))
+    parts.push(JSON.stringify([await worker.status(name), await worker.request('GET', `/connectors/${name}/offsets`)]));
+  await using admin = cluster.client.admin();
+  const described = await admin.describeTopics((await admin.listTopics()).map(({ name }) => name)).orThrow();
+  const partitions = described.flatMap((one) => one.partitions.map((_, partition) => ({ topic: one.name, partition })));
+  await using consumer = cluster.client.consumer({ autoOffsetReset: 'earliest', maxPollRecords: 100_000 });
+  consumer.assign(partitions);
+  for (const end of await consumer.endOffsets(partitions))
+    while ((await consumer.position(end)) < end.offset)
+      for (const { topic, key, value, headers } of await consumer.poll(50))
+        parts.push(topic, key, value, ...[...headers].map((header) => header.value));
+  return parts.join(' ');
 }

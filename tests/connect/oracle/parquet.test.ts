@@ -37,7 +37,6 @@ const expectations: readonly (readonly [RegExp, columns: string[], text?: string
   [/^time\b/, ['TIME']],
   [/^timestamp\b/, ['TIMESTAMP'], bce],
   [/^timestamptz/, ['TIMESTAMP WITH TIME ZONE'], bce],
-  [/^interval/, ['BIGINT'], 'trunc(extract(epoch FROM x) * 1000000)::text'],
   [/^bool/, ['BOOLEAN']],
   [/^bytea/, ['BLOB']],
   [/^/, ['VARCHAR']],
@@ -84,7 +83,8 @@ it('DuckDB reads the captured values with their types', { timeout: 1_800_000 }, 
     { type: 'timestamp', category: 'D', values: ['2024-05-06 07:08:09'] },
   ];
   await fillPostgres(server(), 't', types);
-  const captured = await route.capture(server(), 't', { 'types.as.text': 'bit,varbit,timetz' });
+  // The expected texts are PostgreSQL's, and not those of ISO 8601.
+  const captured = await route.capture(server(), 't', { 'types.as.text': 'interval,timetz' });
   const records = await route.convert(captured, (topic) => converterNames[(Number(topic) + seed) % 4]!);
   const byTable = Map.groupBy(records, ({ topic }) => Number(topic));
   const session = await server().connect();

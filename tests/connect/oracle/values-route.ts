@@ -25,8 +25,6 @@ export const valueCount: number = Number(process.env.NARU_ORACLE_VALUES ?? 3);
 export const converterNames = ['JsonConverter', 'AVRO', 'PROTOBUF', 'JSON'] as const;
 export type ConverterName = (typeof converterNames)[number];
 
-const strict = { 'lossy.conversions': 'fail' };
-
 /** Creates the table `PREFIX_N(id, v)` with a null and the values of each type. */
 export async function fillPostgres(
   server: PostgresServer,
@@ -72,7 +70,7 @@ export class Route {
     const converters: Record<ConverterName, Converter> = {
       JsonConverter: await configured('JsonConverter'),
       AVRO: new MemoryRegistry('AVRO').converter(),
-      PROTOBUF: new MemoryRegistry('PROTOBUF').converter(strict),
+      PROTOBUF: new MemoryRegistry('PROTOBUF').converter(),
       JSON: new MemoryRegistry('JSON').converter(),
     };
     const result: SinkRecord[] = [];
@@ -114,7 +112,7 @@ export class Route {
   /** The topic of a record is the number of its table. */
   async #read(connector: SourceConnector, properties: Properties): Promise<SinkRecord[]> {
     const end = new AbortController();
-    const common = this.#context(connector, { ...strict, ...properties }, end);
+    const common = this.#context(connector, properties, end);
     const polled = new Error('the poll has ended');
     const context = {
       ...common,

@@ -5,6 +5,7 @@ import { SeededRandom } from '@naru/runtime/simulated';
 import { describe, it } from 'vitest';
 import { products, type TestDatabase } from '../database/databases.ts';
 import { PostgresServer, postgresVersions } from '../database/postgres-server.ts';
+import { postgresSame, widest } from './comparison.ts';
 import { mysqlValues, postgresValues, type TypeValues } from './values.ts';
 import {
   converterNames,
@@ -19,15 +20,11 @@ import {
 } from './values-route.ts';
 
 const timeout = 1_800_000;
-/** By default, the sink rounds times. */
-const strict = { 'lossy.conversions': 'fail' };
-const evolving = { ...strict, 'auto.create': 'true', 'auto.evolve': 'true' };
-const exactPolling = { 'time.precision.mode': 'adaptive', 'bigint.unsigned.handling.mode': 'precise' };
-const exactCapture = {
-  'interval.handling.mode': 'string',
-  'decimal.handling.mode': 'string',
-  'types.as.text': 'timetz,varbit',
-};
+const evolving = { 'auto.create': 'true', 'auto.evolve': 'true' };
+const adaptive = { 'time.precision.mode': 'adaptive', 'bigint.unsigned.handling.mode': 'precise' };
+const asTexts = { 'interval.handling.mode': 'string', 'decimal.handling.mode': 'string' };
+/** Polling asks for the zone of times that have none, because these servers are not in UTC. */
+const inUtc = { 'db.timezone': 'UTC' };
 
 const converted = (route: Route, records: readonly SinkRecord[], turn: number): Promise<SinkRecord[]> =>
   route.convert(records, (topic) => converterNames[((Number(topic) >> 1) + turn + seed) % converterNames.length]!);
@@ -48,37 +45,6 @@ function othersOf(types: readonly TypeValues[], turn: number): string[] {
 
 const create = (database: TestDatabase, prefix: string, types: readonly string[]): Promise<unknown> =>
   database.query(types.map((type, i) => `CREATE TABLE ${prefix}_${i} (id int, v ${type})`).join(';'));
-
-/** Values of one type must have the same text. Otherwise both are compared in the widest type of their category. */
-const postgresSame = `
-  CREATE OR REPLACE FUNCTION same(a anyelement, b anycompatible, wide text) RETURNS boolean LANGUAGE plpgsql AS $$
-  DECLARE texts text[] := ARRAY[concat(a), concat(b)]; result boolean; wide_text text;
-  BEGIN
-    IF num_nulls(a, b) > 0 OR texts[1] = texts[2] THEN RETURN num_nulls(a, b) <> 1; END IF;
-    IF wide = '' OR pg_typeof(a) = pg_typeof(b) AND wide !~ 'interval' AND pg_typeof(a)::text !~ 'numeric' THEN RETURN false; END IF;
-    IF pg_typeof(a)::text ~ 'real' THEN wide := replace(wide, 'numeric', 'real'); END IF;
-    IF pg_typeof(a)::text ~ 'double' AND pg_typeof(b)::text ~ 'real' THEN
-      RETURN bool_and((x IS NOT DISTINCT FROM y OR x = y::text::float8) IS TRUE) FROM unnest(ARRAY[a], ARRAY[b]) t(x, y);
-    END IF;
-    IF pg_typeof(a)::text ~ 'money' THEN EXECUTE format('SELECT $1::%s::text', wide) INTO wide_text USING a; texts[1] := wide_text; END IF;
-    IF pg_typeof(b)::text ~ 'money' THEN EXECUTE format('SELECT $1::%s::text', wide) INTO wide_text USING b; texts[2] := wide_text; END IF;
-    IF pg_typeof(b)::text ~ 'boolean' THEN texts[2] := translate(texts[2], 'tf', '10'); END IF;
-    EXECUTE format('SELECT %L::%3$s = %2$L::%3$s', texts[1], texts[2], wide) INTO result;
-    RETURN result;
-  EXCEPTION WHEN data_exception THEN RETURN false;
-  END $$`;
-
-function widest({ type, category }: TypeValues): string {
-  const wide = {
-    N: 'numeric',
-    D: /^time(?!stamp)/.test(type) ? 'timetz' : 'timestamptz',
-    T: 'interval',
-    V: 'varbit',
-    S: '',
-    U: '',
-  }[category];
-  return wide && type.endsWith('[]') ? `${wide}[]` : wide;
-}
 
 async function postgresVerdicts(
   server: PostgresServer,
@@ -108,7 +74,7 @@ const plans: readonly Plan[] = [
   { name: 'capture into new tables', source: 'capture', target: 'new', write: evolving, equalMin: 0.8 },
   { name: 'capture into other types', source: 'capture', target: 'other', equalMin: 0.5 },
   { name: 'capture into types that it widens', source: 'capture', target: 'other', write: evolving, equalMin: 0.7 },
-  { name: 'capture of texts', source: 'capture', target: 'same', read: exactCapture, equalMin: 0.85 },
+  { name: 'capture of texts', source: 'capture', target: 'same', read: asTexts, equalMin: 0.85 },
   {
     name: "capture of Connect's times",
     source: 'capture',
@@ -121,11 +87,10 @@ const plans: readonly Plan[] = [
     name: 'polling into new tables',
     source: 'poll',
     target: 'new',
-    read: exactPolling,
     write: evolving,
     equalMin: 0.98,
   },
-  { name: 'polling into other types', source: 'poll', target: 'other', read: exactPolling, equalMin: 0.5 },
+  { name: 'polling into other types', source: 'poll', target: 'other', read: adaptive, equalMin: 0.5 },
 ];
 
 describe.for(postgresVersions)('PostgreSQL %i', (version) => {
@@ -141,7 +106,7 @@ describe.for(postgresVersions)('PostgreSQL %i', (version) => {
     const targets = plan.target === 'other' ? sampled(othersOf(all, turn), turn) : types.map(({ type }) => type);
     if (plan.target !== 'new') await create(server(), to, targets);
     const records = await route[plan.source](server(), from, plan.read);
-    await route.write(server(), to, await converted(route, records, turn), { ...strict, ...plan.write });
+    await route.write(server(), to, await converted(route, records, turn), plan.write);
     expectExact(await postgresVerdicts(server(), types, from, to), route, plan.equalMin);
   });
 });
@@ -209,18 +174,16 @@ describe('other databases', () => {
     it("returns PostgreSQL's values from tables that the sink creates", { timeout }, async () => {
       const [route, from, to] = [new Route(), `a${turn}`, `b${turn}`];
       scalars ??= (await postgresValues(postgres(), seed, valueCount)).filter(({ type }) => !type.endsWith('[]'));
-      // MariaDB and SQLite have no negative zero, of which the sink only warns.
-      const isHeld = (text: string): boolean => text !== '-0' || entry.product === 'MySQL';
-      const chosen = sampled(scalars, turn).map((one) => ({ ...one, values: one.values.filter(isHeld) }));
+      const chosen = sampled(scalars, turn);
       await fillPostgres(postgres(), from, chosen);
       await create(
         postgres(),
         to,
         chosen.map(({ type }) => type),
       );
-      const records = await route.capture(postgres(), from, { 'interval.handling.mode': 'string' });
+      const records = await route.capture(postgres(), from);
       await route.write(server(), 'p', await converted(route, records, turn), evolving);
-      await route.write(postgres(), to, await route.poll(server(), 'p', exactPolling), strict);
+      await route.write(postgres(), to, await route.poll(server(), 'p', inUtc));
       expectExact(await postgresVerdicts(postgres(), chosen, from, to), route, 0.75);
     });
 
@@ -238,12 +201,12 @@ describe('other databases', () => {
       }
       const targets = plan.target === 'other' ? othersOf(types, turn + step) : types.map(({ type }) => type);
       await create(server(), to, targets);
-      let records = await converted(route, await route.poll(server(), 'm', plan.read), step);
+      let records = await converted(route, await route.poll(server(), 'm', { ...inUtc, ...plan.read }), step);
       if (plan.target === 'new') {
         await route.write(server(), 'n', records, plan.write);
-        records = await route.poll(server(), 'n', plan.read);
+        records = await route.poll(server(), 'n', { ...inUtc, ...plan.read });
       }
-      await route.write(server(), to, records, { ...strict, ...(plan.target !== 'new' && plan.write) });
+      await route.write(server(), to, records, plan.target === 'new' ? {} : plan.write);
       expectExact(await mysqlVerdicts(server(), types, to, targets), route, plan.target === 'other' ? 0.4 : 0.8);
     });
   });

@@ -71,7 +71,7 @@ function candidates(category: Category, random: SeededRandom, count: number): st
   return [...boundaries[category], ...Array.from({ length: count }, make[category])];
 }
 
-const postgresSetup = `
+export const postgresSetup = `
   DO $$ BEGIN
     CREATE TYPE generated_enum AS ENUM ('sad', 'glad', 'sad,glad');
     CREATE TYPE generated_pair AS (a numeric, b text);
