@@ -47,6 +47,8 @@ export interface EncodedRecord {
 
 interface ConverterStage extends Stage {
   readonly converter: Converter;
+  /** Whether a user's sink receives the consumed bytes themselves, and can overwrite them. */
+  readonly lendsBytes?: boolean;
 }
 
 interface TransformStage extends Stage {
@@ -62,17 +64,17 @@ export async function createPipeline(plan: Plan, log?: ClientLogger, warnings?: 
   const { converters, transforms, common } = plan;
   const hasUserSteps = transforms.some(({ name, predicate }) => isUserCode(name) || isUserCode(predicate?.name ?? ''));
   const reachesUser = hasUserSteps || isUserCode(common['connector.class']);
+  // One copy of all bytes of a `put` is much cheaper than one for each record, but it serves only a retry.
+  const mayLend = plan.type === 'sink' && !hasUserSteps && !plan.sink['errors.deadletterqueue.topic.name'];
   const guarded = converterGuard();
   const create = async (part: Part): Promise<ConverterStage> => {
     const { name, plugin, config, properties } = converters[part];
     const stage = `${part.toUpperCase() as Uppercase<Part>}_CONVERTER` as const;
     const converter = await plugin.create(config, part, properties, log);
     if (isUserCode(name)) return { stage, plugin: name, converter: guarded(converter) };
-    return {
-      stage,
-      plugin: name,
-      converter: reachesUser && returnsViews.test(name) ? withOwnInput(converter) : converter,
-    };
+    const isExposed = reachesUser && returnsViews.test(name);
+    if (isExposed && mayLend && part !== 'header') return { stage, plugin: name, converter, lendsBytes: true };
+    return { stage, plugin: name, converter: isExposed ? withOwnInput(converter) : converter };
   };
   const steps = transforms.map(({ name, plugin, config, predicate, negate }): TransformStage => {
     const selects = predicate?.plugin.create(predicate.config);
@@ -113,6 +115,7 @@ export class Pipeline {
   readonly hasUserCode: boolean;
   /** Whether the sink handles change capture's placeholders itself. */
   knowsPlaceholders = false;
+  readonly lendsBytes: boolean;
   readonly #hasUserSteps: boolean;
   readonly #key: ConverterStage;
   readonly #value: ConverterStage;
@@ -131,6 +134,7 @@ export class Pipeline {
     this.#header = header;
     this.#steps = steps;
     this.#hasUserSteps = hasUserSteps;
+    this.lendsBytes = Boolean(key.lendsBytes || value.lendsBytes);
     this.hasUserCode = hasUserSteps || [key, value, header].some(({ plugin }) => isUserCode(plugin));
   }
 

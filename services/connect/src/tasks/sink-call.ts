@@ -22,7 +22,9 @@ export class SinkCall {
   readonly #raws: ConsumerRecord[] = [];
   readonly #origins: Origin[] = [];
   /** A user's transform may have state, as one that drops duplicates does, so it must not see a record twice. */
-  readonly #originals: SinkRecord[][] | undefined;
+  readonly #originals: SinkRecord[] | undefined;
+  /** The keys and values of `#raws`, if the sink can overwrite them. */
+  #savedBytes: Buffer | undefined;
 
   constructor(pipeline: Pipeline) {
     this.#pipeline = pipeline;
@@ -32,20 +34,46 @@ export class SinkCall {
   add(raw: ConsumerRecord, origin: Origin, decoded: readonly SinkRecord[]): void {
     this.#raws.push(raw);
     this.#origins.push(this.#originals === undefined ? origin : origin.resetTo(raw));
-    this.#originals?.push(decoded.map(copyOfRecord));
-    for (const record of decoded) this.records.push(record);
+    for (const record of decoded) {
+      this.records.push(record);
+      this.#originals?.push(copyOfRecord(record));
+    }
+  }
+
+  /** Precedes the first attempt. */
+  save(): void {
+    if (!this.#pipeline.lendsBytes || this.#originals !== undefined) return;
+    const parts: Buffer[] = [];
+    for (const { key, value } of this.#raws) {
+      if (key !== null) parts.push(key);
+      if (value !== null) parts.push(value);
+    }
+    this.#savedBytes = Buffer.concat(parts);
   }
 
   /** Undoes the changes of a failed attempt. The objects remain, because a sink may recognize those it has written. */
   async restore(pause: () => unknown): Promise<void> {
-    let index = 0;
+    let [index, position] = [0, 0];
+    const assign = (original: SinkRecord): void => {
+      const used = this.records[index] as SinkRecord;
+      this.records[index++] = Object.isExtensible(used) ? Object.assign(used, original) : original;
+    };
+    const saved = this.#savedBytes && Buffer.from(this.#savedBytes);
+    const take = (bytes: Buffer | null): Buffer | null => {
+      if (bytes === null || saved === undefined) return bytes;
+      position += bytes.length;
+      return saved.subarray(position - bytes.length, position);
+    };
     for (const [i, raw] of this.#raws.entries()) {
       await pause();
       const origin = (this.#origins[i] as Origin).resetTo(raw);
-      for (const original of this.#originals?.[i]?.map(copyOfRecord) ?? (await this.#pipeline.decode(raw, origin))) {
-        const used = this.records[index] as SinkRecord;
-        this.records[index++] = Object.isExtensible(used) ? Object.assign(used, original) : original;
-      }
+      if (this.#originals !== undefined) continue;
+      const intact = { ...raw, key: take(raw.key), value: take(raw.value) };
+      for (const original of await this.#pipeline.decode(intact, origin)) assign(original);
+    }
+    for (const original of this.#originals ?? []) {
+      await pause();
+      assign(copyOfRecord(original));
     }
   }
 

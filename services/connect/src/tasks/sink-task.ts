@@ -26,6 +26,8 @@ import { recreatedTopic, withTopicIds } from './topics.ts';
 
 /** The number of calls into which the records are divided that may have caused a permanent error. */
 const searchSteps = 500;
+/** Reading the clock costs as much as decoding a small record, so built-in plugins decode this much in between. */
+const [untimedBytesMax, recordCostBytes] = [8_192, 128];
 
 /**
  * Whether a sink is replaced after this many consecutive failures. It is not replaced every time, because the first
@@ -286,11 +288,15 @@ class SinkRun {
     };
     let refusal: unknown;
     let count = 0;
-    for (; count < batch.length; count++) {
-      const turn = context.clock.yield();
-      if (turn !== undefined) await turn.then(() => this.#consumer.noteActive());
-      if (lifetime.isClosing) throw interrupted;
+    for (let untimedBytes = Number.POSITIVE_INFINITY; count < batch.length; count++) {
       const raw = batch[count] as ConsumerRecord;
+      untimedBytes += recordCostBytes + (raw.key?.length ?? 0) + (raw.value?.length ?? 0);
+      if (untimedBytes > untimedBytesMax || this.#pipeline.hasUserCode) {
+        const turn = context.clock.yield();
+        if (turn !== undefined) await turn.then(() => this.#consumer.noteActive());
+        untimedBytes = 0;
+      }
+      if (lifetime.isClosing) throw interrupted;
       let result = this.#tolerance.attempt(decode, raw);
       if (isPromise(result)) result = await result;
       if (result instanceof StageFailure) {
@@ -307,7 +313,8 @@ class SinkRun {
     this.#scope.count(counter.uncommitted, count);
     const ends = endsOf(batch.slice(0, count));
     const put = async (attempt: number): Promise<boolean> => {
-      if (attempt > 0 && !this.#keyed) await call.restore(context.clock.yield);
+      if (attempt === 0) call.save();
+      else if (!this.#keyed) await call.restore(context.clock.yield);
       return this.#put(call, ends);
     };
     if (count > 0 && !(await this.#retrying(put))) return;
