@@ -120,6 +120,8 @@ it('moves from Apache Kafka with the commands of the manual', { timeout: install
   await using _worker = new Program('bash', ['-c', `exec ${start} ${addresses}`], { cwd });
   await soon(async () => (await fetch(`http://${rest}/health`)).status).toBe(200);
   expect((await shell(create)).stdout).not.toContain('error_code');
+  await soon(async () => (await shell(lag)).stdout).toContain('set skip.keyless.enabled=true');
+  await shell(create?.replace('"tasks.max"', '"skip.keyless.enabled": "true", $&'));
   await soon(async () => (await shell(lag)).stdout.match(/\} 0$/gm)).toHaveLength(2);
   await soon(async () => (await shell(lag)).stdout).toContain('without a key: mixed-0 at offset 1');
   expect(await readValues(cluster.client, 'mixed')).toEqual(['a', 'b']);

@@ -32,13 +32,7 @@ describe.each([false, true])('with exactly-once delivery: %s', (isExactlyOnce) =
 
   const large = `x${randomBytes(5_000).toString('hex')}`;
   const records = [
-    [
-      'no key',
-      { key: null },
-      { 'cleanup.policy': 'compact' },
-      { 'skip.keyless.enabled': 'false' },
-      { 'cleanup.policy': 'delete' },
-    ],
+    ['no key', { key: null }, { 'cleanup.policy': 'compact' }, {}, { 'cleanup.policy': 'delete' }],
     [
       'an old timestamp',
       { timestamp: 1 },
@@ -107,6 +101,19 @@ describe.each([false, true])('with exactly-once delivery: %s', (isExactlyOnce) =
       expect(await state(mirror)).toEqual(['a', 'ax', expect.stringMatching(/new timestamps.*: bad-0$/)]);
     }));
 
+  it('waits at a record that the copy would change, until that is corrected or allowed', () =>
+    run(async (mirror) => {
+      const configs = { 'message.timestamp.type': 'LogAppendTime' };
+      await mirror.target.admin().createTopics([{ name: 'bad', partitions: 1, configs }]);
+      await mirror.source.producer().send({ topic: 'bad', value: 'x', headers: { 'M\ufffdller': 'a' } });
+      await mirror.start('records');
+      expect(await state(mirror)).toEqual(['a', '', expect.stringContaining('would replace the timestamp')]);
+      await set(mirror.target, 'bad', { 'message.timestamp.type': 'CreateTime' });
+      expect(await state(mirror)).toEqual(['a', 'a', expect.stringContaining('header is not UTF-8')]);
+      await mirror.start('records', { 'lossy.conversions': 'allow' });
+      expect(await state(mirror)).toEqual(['a', 'ax']);
+    }));
+
   it('copies a record that fits when it is compressed', () =>
     run(async (mirror) => {
       await mirror.source.producer().send({ topic: 'bad', value: 'x'.repeat(10_000) });
@@ -119,7 +126,7 @@ describe.each([false, true])('with exactly-once delivery: %s', (isExactlyOnce) =
     run(async (mirror) => {
       await mirror.source.producer().send({ topic: 'bad', value: 'x' });
       await set(mirror.source, 'bad', { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': 1e9 });
-      await mirror.start('records');
+      await mirror.start('records', { 'skip.keyless.enabled': 'true' });
       const gap = expect.stringMatching(/skipped.*without a key: bad-0 at offset 1$/);
       expect(await state(mirror)).toEqual(['a', 'a', gap]);
       await set(mirror.source, 'bad', { 'cleanup.policy': 'delete' });
@@ -168,6 +175,11 @@ describe.each([false, true])('with exactly-once delivery: %s', (isExactlyOnce) =
       await mirror.addSourceBroker(2, node);
       expect(await state(mirror)).toEqual(['a', 'a']);
       expect(await readValues(mirror.target, 'offline')).toEqual(['a']);
+      if (isExactlyOnce) return;
+      node.crash();
+      await mirror.sleep(65_000);
+      await write(mirror, 'good', 'b');
+      expect(await state(mirror)).toEqual(['ab', 'a', expect.stringMatching(/do not respond.*: offline-0$/)]);
     }));
 
   it('reports what the source has deleted, but not its transaction markers', () =>

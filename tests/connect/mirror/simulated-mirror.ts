@@ -23,6 +23,7 @@ const brokerConfig = {
   'group.initial.rebalance.delay.ms': 0,
   'auto.create.topics.enable': false,
   'log.cleaner.backoff.ms': 2_000,
+  'log.retention.check.interval.ms': 2_000,
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'allow.everyone.if.no.acl.found': true,
 };

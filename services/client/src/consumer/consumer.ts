@@ -1,3 +1,4 @@
+import type { Compression } from '@naru/record';
 import { within } from '@naru/runtime';
 import { type Notifier, notifier } from '../callbacks.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -485,6 +486,11 @@ export class Consumer<K = Buffer, V = Buffer> {
   knownCommitted({ topic, partition }: TopicPartition): bigint | undefined {
     const committed = this.#partitions.find(topic, partition)?.committed ?? -1;
     return committed < 0 ? undefined : BigInt(committed);
+  }
+
+  /** @internal The codec of the last compressed batch that was read from an assigned partition. */
+  compressionOf({ topic, partition }: TopicPartition): Compression {
+    return this.#partitions.find(topic, partition)?.compression ?? 'none';
   }
 
   /** @internal Resolves when the body of a loop has finished its current records. */

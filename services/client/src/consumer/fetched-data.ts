@@ -3,6 +3,7 @@ import {
   batchHeaderBytes,
   batchSizeAt,
   type CommittedBatches,
+  type Compression,
   computeBatchCrc,
   type DecodeBudget,
   RecordError,
@@ -22,6 +23,7 @@ export const skippedRecordsMax = 1_000;
 export interface ReadPosition extends TopicPartition {
   readonly readOffset: number;
   readonly generation?: number;
+  compression?: Compression;
   advanceTo(offset: number, leaderEpoch: number): void;
 }
 
@@ -153,6 +155,7 @@ export class FetchedData<K, V> {
     if (this.#checkCrcs) this.#checkCrc(header, batch);
     this.#reader = new RecordReader(batch, budget);
     this.#bytesRead = end;
+    if (header.compression !== 'none') this.#partition.compression = header.compression;
   }
 
   #checkCrc(header: BatchHeader, batch: Buffer): void {

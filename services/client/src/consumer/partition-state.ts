@@ -1,3 +1,4 @@
+import type { Compression } from '@naru/record';
 import type { ResetPolicy } from '../config.ts';
 import type { ConsumerRecord } from '../consumer-record.ts';
 import type { KafkaError } from '../errors.ts';
@@ -81,6 +82,8 @@ export class PartitionState<K, V> {
   highWatermark = -1;
   lastStableOffset = -1;
   logStartOffset = -1;
+  /** The codec of the last compressed batch that was read. */
+  compression: Compression = 'none';
   retryAtMs = 0;
   failedAttempts = 0;
   /** `fetchOffset` was out of range before, and the metadata has been refreshed since. */

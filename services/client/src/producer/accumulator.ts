@@ -73,6 +73,8 @@ export class PartitionQueue {
   lastBatchBytes = 0;
   /** Limits the growth of batches after the broker has rejected one as too large. */
   grownBytesMax = Number.POSITIVE_INFINITY;
+  /** Replaces `compression.type` for new batches. */
+  compression: Compression | undefined;
   /** The error of the last attempt; undefined after a success. */
   lastError: KafkaError | undefined;
   /** Set only for idempotent producers. */
@@ -219,7 +221,7 @@ export class Accumulator {
       clientId,
       inContext,
       notify,
-      compression,
+      compression: queue.compression ?? compression,
       compressionLevel,
       isTransactional,
       expectedBytes,

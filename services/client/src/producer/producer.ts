@@ -1,3 +1,4 @@
+import type { Compression } from '@naru/record';
 import { abortable } from '../abortable.ts';
 import { captureContext } from '../async-context.ts';
 import { notifier } from '../callbacks.ts';
@@ -208,6 +209,11 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
       isBlocked: (topic) => this.#queues.isBlocked(topic) || this.#transactions?.pauses.current !== undefined,
       flush: () => this.flush(),
     });
+  }
+
+  /** @internal Sets the codec of a partition's new batches. The producer must have no `compression.type`. */
+  compress(topic: string, partition: number, compression: Compression): void {
+    this.#accumulator.queue(topic, partition).compression = compression;
   }
 
   /** Resolves when no send is waiting for buffer memory, or for metadata of `topic` (default: of any topic). */

@@ -1,4 +1,4 @@
-import type { Client, ClientLogger, TopicPartition } from '@naru/client';
+import type { Client, ClientLogger, Producer, TopicPartition } from '@naru/client';
 import type { Configurable, PluginConfig, PluginSettings, Properties } from './plugin.ts';
 import type {
   RemovedPartition,
@@ -155,6 +155,8 @@ export interface SourceContext<Config> extends TaskContext<Config> {
   requestCommit(): void;
   /** The settings that the worker and the connector give the task's producer. @internal */
   readonly producerSettings?: Properties;
+  /** Chooses the codecs of the task's producer. @internal */
+  readonly producer?: Pick<Producer, 'compress'>;
   /** Set for a connector with `repairsTables`. */
   readonly repairs?: SourceRepairs | undefined;
 }
@@ -195,6 +197,8 @@ export interface SourceDefinition<S extends PluginSettings = PluginSettings> ext
   read(context: SourceContext<PluginConfig<S>>): AsyncIterable<SourceItem | readonly SourceItem[]>;
   /** Whether reading from a stored offset yields exactly the records after it, as exactly-once delivery requires. */
   supportsExactlyOnce?(config: PluginConfig<S>): boolean;
+  /** Settings of the producer that the worker's and the connector's replace. @internal */
+  readonly producerDefaults?: Properties;
   /** Whether `read` yields `transaction.commit`. */
   readonly definesTransactions?: boolean;
   /**

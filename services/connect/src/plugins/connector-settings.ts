@@ -45,7 +45,7 @@ export const errorSettings = {
   'errors.log.include.messages': {
     type: 'boolean',
     default: false,
-    doc: 'Includes the key and the value of a skipped source record in the log',
+    doc: 'Includes the key and the value of a skipped source record in the log, unless a transform hides fields',
   },
   'errors.restart.max': {
     type: 'int',

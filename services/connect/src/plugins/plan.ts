@@ -92,7 +92,9 @@ export async function readPlan(
   }
   const newTopic = readTopicCreation(form, source['topic.creation.groups']);
   const own = form.read('Connector', '', connector);
-  const plan = { ...shared, ...own, type: 'source', connector, source, newTopic, ignored: form.ignoredKeys() } as const;
+  const clients = { ...shared.clients, producer: { ...connector.producerDefaults, ...shared.clients.producer } };
+  const ignored = form.ignoredKeys();
+  const plan = { ...shared, ...own, type: 'source', clients, connector, source, newTopic, ignored } as const;
   checkExactlyOnce(form, plan, environment);
   return { form, plan };
 }
@@ -112,6 +114,11 @@ export async function readConverters(form: Form, environment: Environment): Prom
   return { key: await read('key'), value: await read('value'), header: await read('header') };
 }
 
+/** Whether the transform of this name masks or removes parts of records, which may be secret. */
+export function hidesData(transform: string): boolean {
+  return /MaskField|ReplaceField|DropHeaders|\bDrop\b/.test(transform);
+}
+
 async function readTransforms(form: Form, plugins: Plugins, common: CommonPlan['common']): Promise<TransformStep[]> {
   const read = async <Kind extends 'transform' | 'predicate'>(kind: Kind, alias: string) => {
     const prefix = `${kind}s.${alias}.`;
@@ -126,6 +133,11 @@ async function readTransforms(form: Form, plugins: Plugins, common: CommonPlan['
   for (const key of ['transforms', 'predicates'] as const) {
     const repeated = common[key].find((alias, index) => common[key].indexOf(alias) < index);
     if (repeated !== undefined) form.reject(key, `'${key}' lists '${repeated}' twice: give each entry its own alias`);
+  }
+  for (const [key, name] of Object.entries(form.properties)) {
+    const alias = /^transforms\.(.+)\.type$/.exec(key)?.[1];
+    if (alias !== undefined && hidesData(name) && !common.transforms.includes(alias))
+      form.reject(key, `the transform would hide nothing: add '${alias}' to 'transforms', or remove its settings`);
   }
   const predicates = new Map<string, Configured<PredicatePlugin>>();
   for (const alias of common.predicates) predicates.set(alias, await read('predicate', alias));

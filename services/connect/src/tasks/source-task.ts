@@ -125,6 +125,7 @@ class SourceRun {
       errors: { report: (error) => this.#report(error) },
       requestCommit: () => this.#requestCommit(),
       producerSettings: plan.clients.producer,
+      producer: { compress: (...values) => this.#parts.producer.compress(...values) },
       repairs: this.#repairs,
     });
     for await (const poll of polls) {

@@ -2,6 +2,7 @@ import { inspect } from 'node:util';
 import { backoffMs } from '@naru/runtime';
 import type { Awaitable } from '../api/connector.ts';
 import type { ConnectRecord, TopicOffset } from '../api/record.ts';
+import { hidesData } from '../plugins/plan.ts';
 import { messageOf } from '../plugins/secrets.ts';
 import { interrupted } from './control.ts';
 import { isPromise, StageFailure } from './pipeline.ts';
@@ -39,25 +40,27 @@ export class Tolerance {
     const { errors } = plan;
     // The shutdown may have caused the failure, so the record is read again. It cannot cause a broker's refusal.
     if (lifetime.onFailure(true) === 'release' && at.stage !== 'KAFKA_PRODUCE') throw interrupted;
-    // A converter that is refused by its registry would otherwise skip every valid record.
-    if (at.stage.endsWith('CONVERTER') && error instanceof Error && error.name === 'ConnectError') throw error;
+    // A converter that its registry refuses, or a misconfigured transform, would otherwise skip every valid record.
+    const isOfPipeline = at.stage.endsWith('CONVERTER') || at.stage === 'TRANSFORMATION';
+    if (isOfPipeline && error instanceof Error && error.name === 'ConnectError') throw error;
     // Neither is an outage the fault of the record at which `errors.retry.timeout` has elapsed.
     if (!at.stage.startsWith('TASK') && isRetriable(error)) throw error;
     this.#scope.count(counter.errors);
     const position = subject !== undefined && 'offset' in subject ? subject : undefined;
+    // The record of a source is the one before the transforms.
+    const isSecret = plan.transforms.some(({ name }) => hidesData(name));
     if (errors['errors.tolerance'] === 'none') {
       // Skipping would make a copy wrong that a repair makes right.
       const hasRepair = messageOf(error).includes('`naru repair ');
       const fix = hasRepair ? '' : '; correct the cause, or set errors.tolerance=all to skip such records';
-      throw new RecordFailure(`${nameOf(subject)} failed in ${at.stage} (${at.plugin}): ${messageOf(error)}${fix}`, {
-        cause: error,
-      });
+      const failed = `${nameOf(subject, isSecret)} failed in ${at.stage} (${at.plugin})`;
+      throw new RecordFailure(`${failed}: ${messageOf(error)}${fix}`, { cause: error });
     }
     this.#scope.count(counter.skipped);
     this.#skipped++;
     const where = { stage: at.stage, topic: subject?.topic, partition: position?.partition, offset: position?.offset };
     if (errors['errors.log.enable']) {
-      const isShown = errors['errors.log.include.messages'] && subject !== undefined && 'value' in subject;
+      const isShown = errors['errors.log.include.messages'] && !isSecret && subject !== undefined && 'value' in subject;
       const content = isShown ? { key: inspect(subject.key), value: inspect(subject.value) } : {};
       log.error({ ...where, ...content, err: error }, 'skipped a record');
     } else if (Number.isInteger(Math.log10(this.#skipped))) {
@@ -106,10 +109,10 @@ export class Tolerance {
   }
 }
 
-function nameOf(subject: Subject): string {
+function nameOf(subject: Subject, isSecret: boolean): string {
   if (subject === undefined) return 'a record';
   if ('offset' in subject) return `the record at offset ${subject.offset} of ${subject.topic}-${subject.partition}`;
-  if (subject.key === null) return `a record for ${subject.topic}`;
+  if (subject.key === null || isSecret) return `a record for ${subject.topic}`;
   const key = inspect(subject.key, { breakLength: Number.POSITIVE_INFINITY }).slice(0, 200);
   return `the record with the key ${key} for ${subject.topic}`;
 }

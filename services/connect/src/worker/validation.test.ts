@@ -71,6 +71,11 @@ it('loads a stored connector that has deleted settings and values', async () => 
   expect(Object.keys(await errorsOf({ ...valid, 'lossy.conversions': 'tell' }))).toEqual(['lossy.conversions']);
 });
 
+it('refuses a masking transform that is not listed', async () => {
+  const errors = await errorsOf({ ...valid, 'transforms.a.type': 'MaskField$Value', 'transforms.b.type': 'Flatten' });
+  expect(errors).toEqual({ 'transforms.a.type': expect.stringContaining("add 'a' to 'transforms'") });
+});
+
 it('refuses what a source cannot provide', async () => {
   const faults = { topic: 'a b', 'exactly.once.support': 'required', 'transaction.boundary': 'connector' };
   const errors = await errorsOf({ name: 'a', 'connector.class': 'FileStreamSource', ...faults });

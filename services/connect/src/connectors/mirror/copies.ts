@@ -29,6 +29,8 @@ export interface Copy {
   lag?: bigint | undefined;
   /** The number of yielded records that are not yet acknowledged. */
   unwritten: number;
+  /** The average size of the recent records without compression, or 0. */
+  recordBytes: number;
   /** Why the last attempt to copy the record at `next` has failed. */
   problem?: Problem | undefined;
 }
@@ -166,6 +168,7 @@ export class Copies {
       isSuccessor: known !== undefined,
       isRead: false,
       unwritten: 0,
+      recordBytes: 0,
     };
     this.all.set(partitionKey(from), copy);
     return copy;
@@ -213,11 +216,8 @@ const gaps = {
     'a topic was deleted or hidden from the mirror before all its records were copied',
     'if the topic still exists, allow the mirror to describe and read it',
   ],
-  timestamps: [
-    'records get new timestamps, because they have none or the copy has message.timestamp.type=LogAppendTime',
-    compare,
-  ],
-  headers: ['the names of headers are not UTF-8, so their invalid bytes are replaced', compare],
+  timestamps: ['records get new timestamps, because they have none', compare],
+  changed: ['errors.tolerance lets records lose their timestamps, or bytes of the names of their headers', compare],
 } as const;
 
 export function reportGap({ warnings }: MirrorContext, id: keyof typeof gaps, { from }: Copy, detail = ''): void {

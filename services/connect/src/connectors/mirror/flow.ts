@@ -12,6 +12,9 @@ import type { Properties } from '../../api/plugin.ts';
 import { problemOf } from '../../data/values.ts';
 import { byteConverters, type FlowConfig, matcher } from './settings.ts';
 
+/** The deadline of a wait that consists of several requests. The task then restarts with new connections. */
+export const waitMsMax = 60_000;
+
 export const internalTopic: RegExp = /^__|^(mm2|mirror)-.*internal$|.checkpoints.internal$/;
 
 /** What the definitions of the two connectors of a mirror have in common. */

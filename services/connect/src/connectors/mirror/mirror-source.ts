@@ -7,10 +7,12 @@ import {
   OffsetOutOfRangeError,
   RecordDeserializationError,
 } from '@naru/client';
+import type { Compression } from '@naru/record';
 import { type SourceConnector, type SourceItem, source, type TaskClock } from '../../api/connector.ts';
 import { DataError } from '../../api/errors.ts';
 import { partitionKey } from '../../api/partition-key.ts';
 import type { SourceRecord } from '../../api/record.ts';
+import { bytesOf } from '../../api/record-bytes.ts';
 import { Copies, type Copy, type MirrorContext, reportGap } from './copies.ts';
 import { clientSettings, Flow, flowDefinition } from './flow.ts';
 import { ensureInternalTopic } from './internal-topics.ts';
@@ -18,19 +20,27 @@ import { OffsetSyncs } from './offset-syncs.ts';
 import { failureOf, isLocal, manual, type Problem, ProblemWarnings } from './problems.ts';
 import { byteConverters } from './settings.ts';
 import { sourceSettings } from './source-settings.ts';
-import { isCompacted, type Refusal, type TargetLimits } from './target-limits.ts';
+import { SourceWatch } from './source-watch.ts';
+import { configuredCodec, isCompacted, type Refusal, type TargetLimits, writableCodec } from './target-limits.ts';
 import { settingsOf } from './topic-sync.ts';
+import { formerLimitSetting } from './trimming.ts';
 
 const pollMs = 250;
 /** The pause before the next attempt at the partitions that wait. It doubles while any of them waits. */
 const firstRetryMs = 500;
 const retryMsMax = 30_000;
 const stalledMs = 10_000;
+/** About this many records count for the average size. */
+const averagedRecords = 100;
 
 /** Copies the topics of another cluster to the worker's cluster. */
 export const MirrorSource: SourceConnector = source({
   ...flowDefinition,
   config: sourceSettings,
+  prefixes: [...flowDefinition.prefixes, formerLimitSetting],
+  // The topic's limit decides. A record has fitted into its source, possibly compressed.
+  producerDefaults: { 'max.request.size': String(16 * 1024 * 1024) },
+  leftBehind: () => 'the copies have no retention.bytes, and nothing trims them: set it on the topics that need it',
   tasks: (_, max) => Array.from({ length: max }, () => ({})),
   supportsExactlyOnce: (config) => config['source.consumer.isolation.level'] === 'read_committed',
   async *read(context) {
@@ -44,6 +54,7 @@ class MirrorTask {
   readonly #syncs: OffsetSyncs;
   readonly #copies: Copies;
   readonly #warnings: ProblemWarnings;
+  readonly #watch: SourceWatch;
   readonly #consumer: Consumer;
   /** Whether records reach the producer as they were read. Otherwise only the brokers can judge them. */
   readonly #isVerbatim: boolean;
@@ -57,6 +68,7 @@ class MirrorTask {
     this.#context = context;
     this.#syncs = new OffsetSyncs(context);
     this.#copies = new Copies(flow, context, this.#syncs);
+    this.#watch = new SourceWatch(flow, context, this.#copies.all);
     this.#warnings = new ProblemWarnings(context);
     this.#consumer = flow.sourceClient.consumer({
       'max.poll.records': 5_000,
@@ -80,6 +92,7 @@ class MirrorTask {
       every(clock, config['emit.offset-syncs.interval.seconds'], () => this.#syncs.store()),
     ];
     this.#watchForStall();
+    this.#watch.start();
     try {
       for (;;) {
         if (clock.monotonicMs() >= this.#refreshAtMs) await this.#refresh();
@@ -183,13 +196,15 @@ class MirrorTask {
     const nowMs = this.#context.clock.wallMs();
     const items: SourceRecord[] = [];
     const skipsKeyless = new Map<string, boolean>();
+    const codecs = new Map<Copy, Compression>();
     for (const record of records) {
       const copy = this.#copies.all.get(partitionKey(record)) as Copy;
       if (!copy.isRead) continue;
-      let refusal = this.#isVerbatim ? this.#limitsOf(copy).refusalOf(record, nowMs) : undefined;
+      if (!codecs.has(copy)) codecs.set(copy, this.#keepCodec(copy));
+      let refusal = this.#refusalOf(copy, record, nowMs, codecs.get(copy)!);
       if (refusal !== undefined && !skipsKeyless.has(record.topic)) {
         skipsKeyless.set(record.topic, await this.#reviewSettings(record.topic));
-        refusal = this.#limitsOf(copy).refusalOf(record, nowMs);
+        refusal = this.#refusalOf(copy, record, nowMs, codecs.get(copy)!);
       }
       copy.problem = refusal && copy.problem;
       if (refusal === undefined) items.push(this.#copyOf(copy, record));
@@ -199,6 +214,23 @@ class MirrorTask {
       }
     }
     return items;
+  }
+
+  /** Lets the producer compress the partition as its source is compressed, and returns that codec. */
+  #keepCodec({ from, pair }: Copy): Compression {
+    const { producer, producerSettings = {} } = this.#context;
+    const codec = writableCodec(this.#consumer.compressionOf(from));
+    if (codec !== 'none' && !configuredCodec(producerSettings)) producer?.compress(pair.target, from.partition, codec);
+    return codec;
+  }
+
+  #refusalOf(copy: Copy, record: ConsumerRecord, nowMs: number, codec: Compression): Refusal | undefined {
+    const limits = this.#limitsOf(copy);
+    const change = this.#context.config['lossy.conversions'] === 'allow' ? undefined : limits.changeOf(record);
+    if (change !== undefined && !this.#isTolerant) return change;
+    // A changed record is worth more than a skipped one.
+    if (change !== undefined) reportGap(this.#context, 'changed', copy);
+    return this.#isVerbatim ? limits.refusalOf(record, nowMs, codec) : undefined;
   }
 
   #limitsOf({ from }: Copy): TargetLimits {
@@ -237,8 +269,8 @@ class MirrorTask {
     const offset = Number(record.offset);
     copy.next = copy.yielded = record.offset + 1n;
     copy.unwritten++;
-    if (record.timestamp < 0 || !this.#limitsOf(copy).keepsTimestamps) reportGap(this.#context, 'timestamps', copy);
-    if (record.headers.some(([key]) => key.includes('\ufffd'))) reportGap(this.#context, 'headers', copy);
+    copy.recordBytes += (bytesOf(record) - copy.recordBytes) / (copy.recordBytes === 0 ? 1 : averagedRecords);
+    if (record.timestamp < 0) reportGap(this.#context, 'timestamps', copy);
     return {
       partition: from,
       offset: { offset, topicIds: pair.topicIds },
@@ -280,8 +312,12 @@ class MirrorTask {
       positions.push({ partition: from, offset: { offset: Number(copy.next) - 1, topicIds: pair.topicIds } });
       copy.yielded = copy.next;
     }
-    this.#context.gauge('mirror_lag_records', this.#copies.failures.length > 0 ? Number.NaN : total);
-    await this.#warnings.show([...this.#obstacles(), ...this.#copies.unsynced]);
+    const { unreachable, untrimmed } = this.#watch;
+    this.#context.gauge(
+      'mirror_lag_records',
+      this.#copies.failures.length + unreachable.length > 0 ? Number.NaN : total,
+    );
+    await this.#warnings.show([...this.#obstacles(), ...this.#copies.unsynced, ...unreachable, ...untrimmed]);
     return positions;
   }
 }

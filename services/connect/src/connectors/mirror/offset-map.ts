@@ -31,6 +31,21 @@ export class OffsetMap {
     return target + Math.min(offset - source, count);
   }
 
+  /** Returns an offset of the target before which all copied records precede `offset` in the source. */
+  firstNeeded(offset: number): number {
+    // After a truncation of the target, later runs have lower offsets.
+    const later = this.runs.filter(([source]) => source > offset).map(([, target]) => target);
+    return Math.min(this.translate(offset), ...later);
+  }
+
+  /** Forgets the records before an offset of the source. The offsets from there on keep their translations. */
+  forgetBefore(offset: number): void {
+    const index = this.runs.findLastIndex(([source]) => source <= offset);
+    if (index < 0) return;
+    const [source, , count] = this.runs[index] as Run;
+    this.runs.splice(0, index + 1, [offset, this.translate(offset), Math.max(0, source + count - offset)]);
+  }
+
   /** Forgets the run whose loss repeats the fewest records in proportion to a consumer's lag. */
   #forgetOne(end: number): void {
     let [cheapest, lowest] = [1, Number.POSITIVE_INFINITY];

@@ -1,6 +1,7 @@
 import type { Consumer, Producer } from '@naru/client';
 import type { TaskContext } from '../../api/connector.ts';
-import type { TopicPair } from './flow.ts';
+import { RetriableError } from '../../api/errors.ts';
+import { type TopicPair, waitMsMax } from './flow.ts';
 import { OffsetMap, type Run } from './offset-map.ts';
 import type { FlowConfig } from './settings.ts';
 
@@ -52,13 +53,16 @@ export class OffsetSyncs {
   }
 
   async #readToEnd(consumer: Consumer): Promise<void> {
-    const { signal, log } = this.#context;
+    const { signal, log, clock } = this.#context;
     const partition = { topic: this.topic, partition: 0 };
     consumer.assign([partition]);
     if (this.#position !== undefined) consumer.seek(partition, this.#position);
     const end = (await consumer.endOffsets([partition]))[0]?.offset ?? 0n;
+    let deadlineMs = clock.monotonicMs() + waitMsMax;
     while ((await consumer.position(partition, { signal })) < end) {
+      if (clock.monotonicMs() > deadlineMs) throw new RetriableError(`the topic ${this.topic} cannot be read`);
       for (const { key, value, offset } of await consumer.poll(500, { signal })) {
+        deadlineMs = clock.monotonicMs() + waitMsMax;
         const sync = parseSync(String(key), String(value));
         if (sync !== undefined) this.#syncs.set(sync.key, sync);
         else log.warn({ ...partition, offset }, 'ignored a record that is not an offset map');

@@ -1,4 +1,5 @@
 import type { PluginSettings } from '../../api/plugin.ts';
+import { lossSetting } from '../../data/loss.ts';
 import { flowSettings, replicas, seconds } from './settings.ts';
 import { topicSyncSettings } from './topic-sync.ts';
 
@@ -31,7 +32,8 @@ export const sourceSettings = {
   },
   'skip.keyless.enabled': {
     type: 'boolean',
-    default: true,
+    default: false,
     doc: 'Whether records without a key are skipped and reported if their topic is compacted. Otherwise their partition waits.',
   },
+  ...lossSetting,
 } as const satisfies PluginSettings;

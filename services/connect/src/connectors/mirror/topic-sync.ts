@@ -1,7 +1,8 @@
 import { type Admin, type ConfigEntry, InvalidConfigError, type TopicDescription } from '@naru/client';
 import type { TaskContext } from '../../api/connector.ts';
+import { RetriableError } from '../../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
-import { existingTopics, type Flow, type TopicPair } from './flow.ts';
+import { existingTopics, type Flow, type TopicPair, waitMsMax } from './flow.ts';
 import { manual } from './problems.ts';
 import { keepsLess, retentionSettings } from './retention.ts';
 import { matcher, patterns, replicas } from './settings.ts';
@@ -22,11 +23,6 @@ export const topicSyncSettings = {
     type: 'string',
     oneOf: ['source', 'target'],
     doc: "The cluster whose defaults apply to a copy. If unset, the target's apply unless they would keep fewer records.",
-  },
-  'sync.retention.bytes.enabled': {
-    type: 'boolean',
-    default: true,
-    doc: 'With false, copies have no retention.bytes. A copy that is compressed less reaches that limit earlier.',
   },
 } as const satisfies PluginSettings;
 
@@ -55,20 +51,24 @@ export class TopicSync {
 
   /** Creates the missing topics and partitions, and waits until the brokers know them. */
   async create(topics: readonly TopicDescription[]): Promise<Iterable<TopicPair>> {
-    for (; ; await this.#context.clock.sleep(100)) {
+    const { clock } = this.#context;
+    for (let deadlineMs = Number.POSITIVE_INFINITY; ; await clock.sleep(100)) {
       const pairs = await this.#flow.pairs(topics);
       const incomplete = topics.filter(({ name, partitions }) => pairs.get(name)?.partitions !== partitions.length);
       if (incomplete.length === 0) return pairs.values();
+      if (clock.monotonicMs() > deadlineMs)
+        throw new RetriableError(`the brokers do not list the copy of ${incomplete[0]?.name} with all its partitions`);
       for (const { name, partitions } of incomplete) {
         if (pairs.has(name)) await this.#addPartitions(name, partitions.length);
         else await this.#createTopic(name, partitions.length);
       }
+      deadlineMs = Math.min(deadlineMs, clock.monotonicMs() + waitMsMax);
     }
   }
 
   /**
    * Copies the changed settings one by one, so that a refused setting does not hold back the others. With the scope
-   * `limits`, it only raises the defaults of the target that would lose records.
+   * `limits`, it only raises the limits of the target that would lose records and that no operator has chosen.
    */
   async copySettings(topics: readonly string[], scope: 'all' | 'limits'): Promise<void> {
     const { source, target } = this.#flow;
@@ -77,15 +77,17 @@ export class TopicSync {
     for (const [topic, entries] of await settingsOf(source, topics)) {
       const resource = { type: 'topic', name: this.#flow.targetName(topic) } as const;
       const wanted = this.#wanted(entries);
-      for (const { name, value: original } of entries.filter((entry) => this.#isCopied(entry.name))) {
-        const current = copies.get(resource.name)?.find((entry) => entry.name === name);
+      for (const entry of entries.filter(({ name }) => this.#isCopied(name))) {
+        const [name, original] = [entry.name, copiedValue(entry)];
+        const current = copies.get(resource.name)?.find((one) => one.name === name);
         const override = current?.source === 'dynamic-topic' ? current.value : undefined;
         const isLimit = limits.includes(name) && this.#context.config['use.defaults.from'] !== 'target';
         const byDefault = current && defaultOf(current);
         const isLower =
           byDefault === undefined ? override !== undefined : keepsLess(name, byDefault, original ?? byDefault);
         const isRaised = isLimit && isLower;
-        if (scope === 'limits' && (override !== undefined || !isRaised)) continue;
+        const hasSourceSize = override === entry.value && override !== original;
+        if (scope === 'limits' && !hasSourceSize && (override !== undefined || !isRaised)) continue;
         const value = wanted[name] ?? (isRaised ? original : undefined);
         if (value === override) continue;
         const change = value === undefined ? { remove: [name] } : { set: { [name]: value } };
@@ -113,12 +115,6 @@ export class TopicSync {
     const excluded = entries.filter((one) => one.source === 'dynamic-topic' && !this.#isCopied(one.name));
     const excludedSettings = Object.fromEntries(excluded.map((one) => [one.name, one.value]));
     log.info({ topic: name, partitions, excludedSettings }, 'created the copy of a topic');
-    if (Number(configs['retention.bytes']) >= 0) {
-      log.warn(
-        { topic: name },
-        'the copy may reach retention.bytes before its source: see sync.retention.bytes.enabled',
-      );
-    }
   }
 
   async #addPartitions(topic: string, count: number): Promise<void> {
@@ -136,10 +132,8 @@ export class TopicSync {
     const copied = entries.filter(
       ({ name, source }) => this.#isCopied(name) && (copiesDefaults || source !== 'default'),
     );
-    const wanted = Object.fromEntries(
-      copied.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value]])),
-    );
-    return this.#context.config['sync.retention.bytes.enabled'] ? wanted : { ...wanted, 'retention.bytes': '-1' };
+    const values = copied.map((entry) => [entry.name, copiedValue(entry)]);
+    return Object.fromEntries(values.filter(([, value]) => value !== undefined));
   }
 
   async #accepts(topic: string, setting: string, request: Promise<unknown>): Promise<boolean> {
@@ -157,6 +151,11 @@ export class TopicSync {
       return false;
     }
   }
+}
+
+/** A copy can be larger than its source, so the same `retention.bytes` would delete records that the source has. */
+function copiedValue({ name, value }: ConfigEntry): string | undefined {
+  return name === 'retention.bytes' ? '-1' : value;
 }
 
 /** Returns the value without the override of the topic, if the broker reports it in the same unit. */
