@@ -190,9 +190,9 @@ export class Pipeline {
       origin,
     };
     if (this.#steps.length === 0) return [record];
-    return this.#transform(record, true).map(
-      (one) => ((one as SinkRecord).origin === origin ? one : { ...one, origin }) as SinkRecord,
-    );
+    const results = this.#transform(record, true) as SinkRecord[];
+    for (let i = 0; i < results.length; i++) if (results[i]!.origin !== origin) results[i] = { ...results[i]!, origin };
+    return results;
   }
 
   readonly #encodeOne = (record: ConnectRecord): Awaitable<EncodedRecord> => {
@@ -225,19 +225,15 @@ export class Pipeline {
   };
 
   /** Results that are `kept` outlive the next call of a transform, which may reuse its objects. */
-  #transform(record: ConnectRecord, areKept: boolean, from = 0, results: ConnectRecord[] = []): ConnectRecord[] {
+  #transform(record: ConnectRecord, areKept: boolean, from = 0): ConnectRecord[] {
     let current = record;
     for (let index = from; index < this.#steps.length; index++) {
       const result = apply(this.#steps[index] as TransformStage, current);
-      if (result === null) return results;
-      if (Array.isArray(result)) {
-        for (const one of result) this.#transform(one, true, index + 1, results);
-        return results;
-      }
+      if (result === null) return [];
+      if (Array.isArray(result)) return result.flatMap((one) => this.#transform(one, true, index + 1));
       current = result as ConnectRecord;
     }
-    results.push(areKept && this.#hasUserSteps ? copyOfRecord(current) : current);
-    return results;
+    return [areKept && this.#hasUserSteps ? copyOfRecord(current) : current];
   }
 }
 
