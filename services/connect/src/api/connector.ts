@@ -93,8 +93,8 @@ export interface SinkTask {
    */
   readonly isRepeatable?: boolean;
   /**
-   * For tasks with `flush`: whether the buffered records survive a `RetriableError` of `put`, `idle` or `flush`, so that
-   * only that call is repeated. Otherwise the task is replaced, and the records that no `flush` has confirmed are
+   * For tasks with `flush`: whether the buffered records survive a `RetriableError` of `put`, `idle` or `flush`, so
+   * that only that call is repeated. Otherwise the task is replaced, and the records that no `flush` has confirmed are
    * delivered again.
    */
   readonly keepsRecords?: boolean;

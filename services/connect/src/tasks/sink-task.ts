@@ -274,7 +274,7 @@ class SinkRun {
     await this.#deliver(this.#reader.batch.slice(0, Math.max(1, Math.ceil(size) || 1)));
   }
 
-  /** Delivers the first records of the reader's batch. If one is not tolerated, those before it are delivered and committed. */
+  /** Delivers the first polled records. If one is not tolerated, those before it are delivered and committed. */
   async #deliver(batch: readonly ConsumerRecord[]): Promise<void> {
     const { control, lifetime, context, plan, spec } = this.#scope;
     const { counters } = spec;
