@@ -57,7 +57,8 @@ it.for([
   const transaction = await sim.complete(
     client.producer({ transactionalId: 'a', transactionTimeoutMs: 15 * minuteMs }).transaction(),
   );
-  await sim.complete((cause === 'held' ? producer : transaction).send({ topic: 't', partition: 1, value: 'a' }));
+  const record = { topic: 't', partition: 1, value: 'a' };
+  await sim.complete(cause === 'held' ? producer.send(record) : transaction.send(record));
   for (let minute = 1; minute <= 9; minute++) {
     await sim.complete(producer.send({ topic: 't', partition: 0, value: 'a' }));
     await sim.runFor(minuteMs);
