@@ -27,7 +27,8 @@ it('masks a column in all events, and stops when it is renamed, even if errors a
   await query(`ALTER TABLE users RENAME ssn TO tax_id; INSERT INTO users VALUES (2, '${secret}')`);
   const trace = await stage.failureOf(task);
   expect(trace).toContain("no field 'ssn'");
-  expect(trace + stage.worker.logs() + JSON.stringify(await events('users', 4))).not.toContain(secret);
+  const values = (await stage.read('db.public.users', 4)).map(({ value }) => String(value));
+  expect([trace, stage.worker.logs(), ...values].join()).not.toContain(secret);
 });
 
 it("writes plain JSON from which PostgreSQL restores the row's values", async () => {
