@@ -1,5 +1,6 @@
 // Copies through change capture, in topics with three partitions. `NARU_SQL_FORMATS` lists other converters.
 import { describe, expect, it, onTestFinished } from 'vitest';
+import type { ObservedTask } from '../../../services/connect/src/testing/test-worker.ts';
 import { startRegistry } from '../../schema-registry/harness.ts';
 import { serverFor } from '../oracle/values-route.ts';
 import { patiently } from '../stores/fixture.ts';
@@ -73,14 +74,21 @@ describe.for(testedProducts('all'))('copies in $product', { timeout: 240_000 }, 
       name,
       warnings,
       migrate: () => forEach(([, , migration]) => migration),
-      capture: (settings: Settings = {}) =>
+      capture: () =>
         stage.start({
           ...{ name, 'connector.class': 'PostgresSource', ...source().captureSettings, ...converters },
           ...{ 'topic.prefix': 'db', 'slot.name': name, 'publication.name': name, 'heartbeat.interval.ms': '500' },
           ...{ 'table.include.list': `public.${name}_.*`, 'publication.autocreate.mode': 'filtered' },
           ...{ 'topic.creation.default.partitions': '3', 'topic.creation.default.replication.factor': '1' },
-          ...{ 'auto.repair': 'true', ...settings },
         }),
+      /** Waits until the sink asks about the rows of a table, and requests its repair. */
+      async confirm(table: string, capture: ObservedTask): Promise<void> {
+        const asked = expect.objectContaining({ message: expect.stringContaining('another writer') });
+        await expect.poll(warnings, patiently).toContainEqual(asked);
+        await capture.stop();
+        await stage.worker.worker.notes(name).request([`public.${name}_${table}`], false);
+        await this.capture();
+      },
       async sink(settings: Settings = {}) {
         const topics = Object.keys(tables).map((table) => `db.public.${name}_${table}`);
         await stage.cluster.client.admin().createTopics(
@@ -132,7 +140,7 @@ describe.for(testedProducts('all'))('copies in $product', { timeout: 240_000 }, 
     expect(await query(`SELECT v, note FROM ${name}_own WHERE id = 3`)).toEqual([{ v: '0', note: 'mine' }]);
   });
 
-  it('holds up only the table that does not fit, and warns of a date in a column of numbers', async () => {
+  it('holds up only the tables whose key or type it may not change', async () => {
     const withWrite = ([columns, values, migration]: Life): Life => [
       columns,
       values,
@@ -141,8 +149,8 @@ describe.for(testedProducts('all'))('copies in $product', { timeout: 240_000 }, 
     const tables = { held: withWrite(lives.key_renamed!), dates: withWrite(lives.int_date!), other: plain('SELECT') };
     const pipeline = await pipelineOf(tables);
     const { name } = pipeline;
-    const sink = await pipeline.sink();
-    const capture = await pipeline.capture({ 'auto.repair': 'false' });
+    const sink = await pipeline.sink({ 'auto.evolve': 'false' });
+    await pipeline.capture();
     await pipeline.untilEqual();
     await pipeline.migrate();
     const broken = [`public.${name}_dates`, `public.${name}_held`];
@@ -150,12 +158,10 @@ describe.for(testedProducts('all'))('copies in $product', { timeout: 240_000 }, 
     await expect.poll(advised, patiently).toEqual(new Set(broken.map((table) => `db.${table}`)));
     await source().query(`UPDATE ${name}_other SET v = 0`);
     await pipeline.untilEqual(['other'], expect.any(Array));
-    await expect.poll(() => sink.status()?.trace, patiently).toContain(`naru repair ${name}-sink db.${broken[1]}`);
-    await capture.stop();
-    await stage.worker.worker.notes(name).request(broken, false);
-    await pipeline.capture({ 'auto.repair': 'false' });
+    await expect.poll(() => sink.status()?.trace, patiently).toContain('set auto.evolve=true');
+    await sink.stop();
+    await pipeline.sink();
     await pipeline.untilEqual();
-    await expect.poll(() => sink.status()?.trace, patiently).toBeUndefined();
   });
 
   it('deletes nothing in a table that has the rows of another topic', async () => {
@@ -189,9 +195,10 @@ describe.for(testedProducts('all'))('copies in $product', { timeout: 240_000 }, 
       [`${pipeline.name}_typed`, 'text'],
     ])
       await query(`CREATE TABLE ${table} (id int PRIMARY KEY, v ${v})`);
+    const captures: ObservedTask[] = [];
     for (const one of [pipeline, a, b]) {
       await one.sink({ 'auto.create': 'false', ...(one !== pipeline && { 'table.name.format': 'common' }) });
-      await one.capture();
+      captures.push(await one.capture());
     }
     await pipeline.untilEqual();
     await expect.poll(count, patiently).toBe(18);
@@ -201,6 +208,7 @@ describe.for(testedProducts('all'))('copies in $product', { timeout: 240_000 }, 
     expect(await count()).toBe(18);
     await pipeline.migrate();
     await expect.poll(() => query(`SELECT v FROM ${pipeline.name}_typed WHERE id = 1`), patiently).toEqual([{ v: 1 }]);
+    await pipeline.confirm('given', captures[0]!);
     await pipeline.untilEqual();
   });
 
@@ -210,13 +218,14 @@ describe.for(testedProducts('all'))('copies in $product', { timeout: 240_000 }, 
     await query('CREATE PUBLICATION everything FOR ALL TABLES');
     onTestFinished(async () => void (await query('DROP PUBLICATION everything')));
     const sink = await pipeline.sink();
-    await pipeline.capture();
+    const capture = await pipeline.capture();
     await pipeline.untilEqual();
     await pipeline.migrate();
     const steps = async () => (await pipeline.warnings()).flatMap((warning) => warning.steps ?? []);
     await expect.poll(steps, patiently).toContainEqual({ kind: 'setting', text: 'fencing.enabled=true' });
     await sink.stop();
     await pipeline.sink({ 'fencing.enabled': 'true' });
+    await pipeline.confirm('given', capture);
     await pipeline.untilEqual();
   });
 
