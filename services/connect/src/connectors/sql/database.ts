@@ -196,6 +196,8 @@ export interface Dialect {
   readonly values: string;
   /** The setting that turns off the checks of foreign keys. */
   readonly ignoreForeignKeys: string;
+  /** Whether a query can read the rows that its own INSERT returns, beside the table as it was before. */
+  readonly hasWritingQueries?: boolean;
   /** Whether a column keeps values of other types than its own. */
   readonly hasDynamicTypes?: boolean;
   /** The statements around a transaction that the server ends after it was idle for so long. 0 sets no limit. */

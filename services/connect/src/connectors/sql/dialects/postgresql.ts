@@ -26,6 +26,7 @@ const dialect: Dialect = {
   fold: (name) => name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase()),
   parameter: (number) => `$${number}`,
   typeName,
+  hasWritingQueries: true,
   values: 'OVERRIDING SYSTEM VALUE VALUES',
   ignoreForeignKeys: 'session_replication_role = replica',
   onConflict,

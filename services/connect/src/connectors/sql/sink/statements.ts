@@ -88,10 +88,10 @@ function binder(dialect: Dialect, isExact: boolean) {
   return { values, mark, equal, same };
 }
 
-/** Counts the rows that an upsert will replace, which no statement of all three products returns. */
+/** Counts the rows that an upsert will replace. Its own count includes both those and the new ones. */
 async function countPresent({ dialect, select }: Database, rows: readonly Row[]): Promise<number> {
   const { table, keys } = rows[0]!;
-  const isList = keys.length === 1 && !keys[0]!.column?.type.isArray && !rows.some((row) => row.keys[0]!.isRounded);
+  const isList = keys.length === 1 && !rows.some((row) => row.keys[0]!.isRounded);
   const size = isList ? rows.length : limits.deletes;
   let count = 0;
   for (let start = 0; start < rows.length; start += size) {
@@ -163,9 +163,20 @@ async function writeRun(database: Database, rows: readonly Row[], isExact: boole
   const tuples = rows.map((row) => `(${[...row.keys, ...row.cells].map(mark)})`);
   const [keyColumns, others] = [keys, cells].map((list) => list.map(({ column }) => column!));
   const mayReplace = action === 'upsert' && !needsUpdate(first);
-  const present = mayReplace && first.copyId !== undefined ? await countPresent(database, rows) : 0;
   const conflict = mayReplace ? dialect.onConflict(keyColumns!, others!, isExact) : '';
   const names = [...keys, ...cells].map(({ name }) => dialect.quote(name));
-  await run(`INSERT INTO ${table} (${names}) ${dialect.values} ${tuples} ${conflict}`, values);
+  const insert = `INSERT INTO ${table} (${names}) ${dialect.values} ${tuples} ${conflict}`;
+  const isCounted = mayReplace && first.copyId !== undefined;
+  if (isCounted && dialect.hasWritingQueries) {
+    const own = names.slice(0, keys.length);
+    // The limit keeps the planner from reading the whole table for a join.
+    const old = `SELECT 1 FROM ${table} o WHERE ${own.map((name) => `o.${name} = w.${name}`).join(' AND ')} LIMIT 1`;
+    const written = `WITH naru_connect_written AS (${insert} RETURNING ${own})`;
+    return Number(
+      await select(`${written} SELECT count(*) FROM naru_connect_written w WHERE (${old}) IS NULL`, values),
+    );
+  }
+  const present = isCounted ? await countPresent(database, rows) : 0;
+  await run(insert, values);
   return rows.length - present;
 }
