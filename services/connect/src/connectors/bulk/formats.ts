@@ -5,6 +5,7 @@ import { DataError } from '../../api/errors.ts';
 import type { SinkRecord } from '../../api/record.ts';
 import { jsonText } from '../../data/json.ts';
 import { lossHandler } from '../../data/loss.ts';
+import { readable, readableForm } from '../../data/readable.ts';
 import type { Schema } from '../../data/schema.ts';
 import { bySchema, mismatch } from '../../data/values.ts';
 import type { ColumnTypes } from './column-types.ts';
@@ -25,6 +26,18 @@ export type Format = (records: readonly SinkRecord[]) => Awaitable<(Row | DataEr
 
 const newline = Buffer.from('\n');
 
+/** Whether a schema has a type whose values are bare numbers or bytes, such as Debezium's dates. */
+export const hasRawTypes: (schema: Schema) => boolean = bySchema((schema) => {
+  const { name, fields = [], items, keys, values } = schema;
+  if (readableForm(schema) !== undefined) return !name?.startsWith('org.apache.');
+  return [items, keys, values, ...fields.map((field) => field.schema)].some((part) => part && hasRawTypes(part));
+});
+
+/** Whether the files have such values as text or as decimal numbers. JSON has no schema that would explain them. */
+export function isReadable(config: RollingConfig): boolean {
+  return shortName(config['format.class']) === 'json' && config['lossy.conversions'] !== 'allow';
+}
+
 /** `isGzipped` applies to the formats that write lines. */
 export async function loadFormat(config: RollingConfig, isGzipped: boolean, columns?: ColumnTypes): Promise<Format> {
   const name = shortName(config['format.class']);
@@ -43,7 +56,10 @@ export async function loadFormat(config: RollingConfig, isGzipped: boolean, colu
     },
     file: (rows) => (isGzipped ? promisify(gzip)(Buffer.concat(rows)) : Buffer.concat(rows)),
   };
-  return (records) => records.map(({ value }) => attempt(() => ({ encoder, data: encoder.row(value) })));
+  const explains = isReadable(config);
+  const formOf = ({ value, valueSchema }: SinkRecord): unknown =>
+    explains && valueSchema && hasRawTypes(valueSchema) ? readable(value, valueSchema) : value;
+  return (records) => records.map((record) => attempt(() => ({ encoder, data: encoder.row(formOf(record)) })));
 }
 
 /** Returns a format whose files have one schema each. */

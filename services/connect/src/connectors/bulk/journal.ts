@@ -11,6 +11,8 @@ export interface Commit {
   readonly offset: string | null;
   /** The topic that the offset belongs to. Releases before 0.4 did not store it. */
   readonly topicId?: string | undefined;
+  /** Set for JSON files that have dates and decimals in their readable form. */
+  readonly isReadable?: true | undefined;
   /** The final paths of the staged files. */
   readonly paths: readonly string[];
 }
@@ -35,7 +37,7 @@ export class Journal {
   readonly #store: Store;
   readonly #directory: string;
   #sequence = 0;
-  #paths: readonly string[] = [];
+  #last: Commit | undefined;
 
   constructor(store: Store, directory: string) {
     this.#store = store;
@@ -46,17 +48,22 @@ export class Journal {
     return this.#sequence > 0;
   }
 
+  /** Whether the files since the last reset may have dates and decimals as bare numbers and bytes. */
+  get mayHaveRawValues(): boolean {
+    return Boolean(this.#last?.offset) && !this.#last?.isReadable;
+  }
+
   /** Completes the last commit, and returns its offset. It must be called first. */
   async recover(): Promise<{ offset: bigint; topicId: string | undefined } | undefined> {
     const { sequence, commit } = await this.#completeLatest();
     this.#sequence = sequence;
-    this.#paths = commit?.paths ?? [];
+    this.#last = commit;
     return commit?.offset ? { offset: BigInt(commit.offset), topicId: commit.topicId } : undefined;
   }
 
-  /** Whether a file of the recovered commit is still in its place. */
+  /** Whether a file of the last commit is still in its place. */
   async hasFiles(): Promise<boolean> {
-    for (const path of this.#paths) {
+    for (const path of this.#last?.paths ?? []) {
       const end = path.lastIndexOf('/');
       if ((await this.#store.list(path.slice(0, end))).includes(path.slice(end + 1))) return true;
     }
@@ -82,6 +89,7 @@ export class Journal {
       throw new ConnectError(`another task has committed to ${this.#directory}; a restart continues from its offset`);
     }
     this.#sequence++;
+    this.#last = commit;
   }
 
   async #completeLatest(): Promise<{ sequence: number; commit?: Commit }> {
@@ -108,10 +116,10 @@ export class Journal {
 
 function parseCommit(text: string, path: string): Commit {
   try {
-    const { id, offset, topicId, paths } = JSON.parse(text) as Commit;
+    const { id, offset, topicId, isReadable, paths } = JSON.parse(text) as Commit;
     const hasOffset = offset === null || /^\d{1,19}$/.test(offset);
     if (typeof id === 'string' && hasOffset && paths.every((one) => typeof one === 'string')) {
-      return { id, offset, topicId, paths };
+      return { id, offset, topicId, isReadable, paths };
     }
   } catch {
     // Text that is not JSON gets the same error as JSON of another shape.

@@ -193,6 +193,20 @@ describe('formats', () => {
   const avroRows = (content: Buffer) => new avro.streams.BlockDecoder().end(content).toArray();
   const readerOf = (format: string) => (format === 'Avro' ? avroRows : parquetRows);
 
+  it.for([false, true])('writes a date as text in JSON, unless earlier files have its number: %s', async (hasRaw) => {
+    const files = new Files();
+    const valueSchema = { type: 'struct', fields: [{ name: 'd', schema: schemaOf('days') }] } as const;
+    const append = async (mode: 'allow' | 'fail'): Promise<string> => {
+      const { task, next } = await start(files.store(), { 'flush.size': 1, 'lossy.conversions': mode });
+      await task.put([{ ...recordOf({ d: 21_945 }, next), valueSchema }]);
+      await task.flush();
+      return Object.values(files.below()).join('');
+    };
+    expect(await append(hasRaw ? 'allow' : 'fail')).toBe(hasRaw ? '{"d":21945}\n' : '{"d":"2030-01-31"}\n');
+    if (hasRaw) await expect(append('fail')).rejects.toThrow('another topics.dir');
+    else expect(await append('fail')).toBe('{"d":"2030-01-31"}\n'.repeat(2));
+  });
+
   it('compresses lines', async () => {
     const { contents, refused } = await write(['a', {}, Buffer.from('b')], { 'format.class': 'ByteArray' }, true);
     expect(contents.map((content) => String(gunzipSync(content)))).toEqual(['a\nb\n']);

@@ -6,7 +6,7 @@ import { partitionKey } from '../../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../../api/record.ts';
 import { ColumnTypes } from './column-types.ts';
 import { type Encoder, sizeOf } from './encoder.ts';
-import { type Format, loadFormat, type Row } from './formats.ts';
+import { type Format, hasRawTypes, isReadable, loadFormat, type Row } from './formats.ts';
 import { type Commit, Journal } from './journal.ts';
 import { checkPath, Layout } from './layout.ts';
 import { columnsOf } from './schemas.ts';
@@ -72,6 +72,7 @@ export class RollingTask implements SinkTask {
 
   /** Only for the formats that have schemas. */
   readonly #columns: ColumnTypes | undefined;
+  readonly #isReadable: boolean;
   readonly [consumedValue]: boolean;
   #format!: Format;
 
@@ -88,6 +89,7 @@ export class RollingTask implements SinkTask {
     const hasSchemas = ['avro', 'parquet'].includes(shortName(context.config['format.class']));
     const directory = this.#layout.columnsOf(context.connector);
     this.#columns = hasSchemas ? new ColumnTypes(options.store, directory) : undefined;
+    this.#isReadable = isReadable(context.config);
     this[consumedValue] = hasSchemas;
   }
 
@@ -165,6 +167,12 @@ export class RollingTask implements SinkTask {
           'if the topic was created again, use another topics.dir or reset the offsets of the connector',
       );
     }
+    if (this.#isReadable && record.valueSchema && partition.journal.mayHaveRawValues && hasRawTypes(record.valueSchema))
+      throw new ConnectError(
+        `the earlier files of ${partition.topic} have dates, times and decimals as bare numbers or base64: continue in ` +
+          "another topics.dir, delete the topic's files and reset the offsets, or keep that form with " +
+          'lossy.conversions=allow',
+      );
     const timeMs = this.#layout.timeOf(record, nowMs);
     const directory = this.#layout.directoryOf(record, timeMs);
     // The records that a transform has made of one record stay in one batch.
@@ -243,7 +251,7 @@ export class RollingTask implements SinkTask {
         });
         batch.staged ??= await partition.journal.stage(files, batch.next, partition.topicId);
         await this.#context.errors.flush();
-        await partition.journal.commit(batch.staged);
+        await partition.journal.commit({ ...batch.staged, isReadable: this.#isReadable || undefined });
         partition.stored = batch.next;
         partition.rolled.shift();
       }
