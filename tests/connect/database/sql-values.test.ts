@@ -66,7 +66,9 @@ describe('PostgreSQL', () => {
     ['varbit(12)', '101', 'varbit(12)'],
     ['timetz', '24:00:00+00', 'timetz'],
     ['timestamp', '10000-01-01 00:00:00'],
-    ['interval', '01:30:00'],
+    ['interval', '1 mon 01:30:00'],
+    ['timetz', '09:00:00+09'],
+    ['varbit', '0010'],
     ['bit(10)', '0000000101'],
   ])('copies the %s %s through Avro and Protobuf', async ([type, text, target]) => {
     await fill(type!, text!);
@@ -91,12 +93,6 @@ describe('PostgreSQL', () => {
     expect(String((records[0]!.value as { v: unknown }).v)).toBe('-15000');
     await write(records);
     expect(await rows('SELECT v::numeric FROM b_0')).toEqual(['-15000']);
-  });
-
-  it('warns of a loss in capture', async () => {
-    await fill('interval', '1 month');
-    expect(await route.capture(server(), 'a', { 'lossy.conversions': 'warn' })).toHaveLength(1);
-    expect(route.logs).toMatch(/a_0\.v.*interval.handling.mode=string/);
   });
 
   it.for([
@@ -135,8 +131,7 @@ describe('PostgreSQL', () => {
     await write(await route.poll(server(), 'a', { ...settings, 'db.timezone': zone }), { 'db.timezone': zone });
     expect(await rows('SELECT id, a.v = b.v AND a.w = b.w FROM a_0 a JOIN b_0 b USING (id)')).toEqual(['3,true']);
     expect(route.logs).not.toContain('db.timezone');
-    await route.poll(server(), 'a', settings);
-    expect(route.logs).toContain(`the database has the zone ${zone}`);
+    await expect(route.poll(server(), 'a', settings)).rejects.toThrow(`the database has the zone ${zone}`);
   });
 
   it("uses the database of the user's name, and finds a column of a query in any case", async () => {
@@ -224,10 +219,10 @@ describe.for(products.slice(1))('$product', ({ product, start }) => {
     await sql(`CREATE TABLE a_0 (d date, n bigint unsigned, t time); CREATE TABLE b_0 LIKE a_0;
       INSERT INTO a_0 VALUES ('0000-00-00', 18446744073709551615, '30:00:00'), ('2024-02-29', 1, '-01:00:00')`);
     const url = `${server().sqlSettings['connection.url']}&zeroDateTimeBehavior=convertToNull`;
-    await write(await route.poll(server(), 'a', { 'connection.url': url, 'lossy.conversions': 'warn' }));
+    const exact = { 'bigint.unsigned.handling.mode': 'precise', 'time.precision.mode': 'adaptive' };
+    await write(await route.poll(server(), 'a', { 'connection.url': url, ...exact }));
     const found = await rows("SELECT CONCAT_WS(' ', d, n, t) FROM b_0");
     expect(found).toEqual(['18446744073709551615 30:00:00', '2024-02-29 1 -01:00:00']);
-    expect(route.logs).toMatch(/bigint.unsigned.handling.mode=precise.*time.precision.mode=adaptive/s);
   });
 
   it("polls a DATETIME in the server's zone", async () => {
@@ -236,8 +231,7 @@ describe.for(products.slice(1))('$product', ({ product, start }) => {
     const settings = { mode: 'timestamp', 'timestamp.column.name': 'v', 'timestamp.delay.interval.ms': '600000' };
     expect(idsOf(await route.poll(server(), 'a', { ...settings, 'db.timezone': 'Asia/Seoul' }))).toEqual([1]);
     expect(route.logs).toBe('');
-    await route.poll(server(), 'a', settings);
-    expect(route.logs).toContain('the database has the zone +09:00');
+    await expect(route.poll(server(), 'a', settings)).rejects.toThrow('the database has the zone +09:00');
   });
 });
 
