@@ -36,7 +36,7 @@ it('writes the date of a change event as text, and refuses a text that UTF-8 can
     { field: 'text', type: 'string' },
   ];
   const event = (text: string) => ({ schema: { type: 'struct', fields }, payload: { day: 21_945, text } });
-  const settings = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': true };
+  const settings = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'true' };
   const dead = await fixture.deliver('days', { ...sink, 'redis.type': 'hash', ...settings }, [
     ['a', event('😀')],
     ['b', event('\ud83d')],
@@ -85,7 +85,7 @@ it('stops unless fencing is off if its user may write only the keys of its recor
   await using stopped = await fixture.startSink('limited', settings, [['a', 1]]);
   await untilError(stopped, /fencing.enabled=false/);
   await stopped.stop();
-  await using task = await fixture.start('limited', { ...settings, 'fencing.enabled': false });
+  await using task = await fixture.start('limited', { ...settings, 'fencing.enabled': 'false' });
   await fixture.untilCommitted(task, 'limited', 1);
   expect(await client.get('limited:a')).toBe('1');
 });

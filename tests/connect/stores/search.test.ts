@@ -78,7 +78,7 @@ it('stops if a key has moved to a new partition, until versions are off', async 
   await using stopped = await fixture.start('grown', { topics: 'grown' });
   await untilError(stopped, /partitions were added: set external.version.enable=false/);
   await stopped.stop();
-  await using _task = await fixture.start('grown', { topics: 'grown', 'external.version.enable': false });
+  await using _task = await fixture.start('grown', { topics: 'grown', 'external.version.enable': 'false' });
   await expect
     .poll(() => fixture.server.documents('grown'), patiently)
     .toEqual({ x: { n: 1 }, a: { n: 2 }, b: { n: 2 } });
@@ -103,7 +103,7 @@ it("indexes Debezium's times as dates, and refuses them in an index that has the
   const settings = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'true' };
   const records: Pair[] = [['a', { schema: { type: 'struct', fields }, payload }]];
   await fixture.deliver('dated', settings, records);
-  await fixture.deliver('inferred', { ...settings, 'schema.ignore': true }, records);
+  await fixture.deliver('inferred', { ...settings, 'schema.ignore': 'true' }, records);
   expect(await fixture.deliver('counted', settings, records)).toEqual(['a']);
   await fixture.deliver('raw', { ...settings, ...routedTo('counted'), 'lossy.conversions': 'allow' }, records);
   expect(await fixture.server.documents('counted')).toEqual({ a: payload });

@@ -4,6 +4,7 @@ import { documentValue, mappingOf } from '../connectors/search/mapping.ts';
 import { MemoryRegistry } from '../converters/testing/memory-registry.ts';
 import { struct } from '../converters/testing/samples.ts';
 import { jsonText, parseJson } from './json.ts';
+import { lossHandler } from './loss.ts';
 import { placeholderOf, placeholderTest } from './placeholder.ts';
 import type { Schema } from './schema.ts';
 import { TimeZone } from './time-zone.ts';
@@ -51,9 +52,10 @@ test.each([
 
 test('a document has dates and numbers, unless its index has mapped their physical form', () => {
   const text = '{"at":"2024-05-06T07:08:09Z","day":"2024-02-29","n":1.50}';
-  expect(jsonText(documentValue(value, valueSchema, mappingOf(valueSchema)))).toBe(text);
+  expect(jsonText(documentValue(value, valueSchema, mappingOf(valueSchema), lossHandler('fail')))).toBe(text);
   const properties = { at: { type: 'long' }, day: { type: 'integer' }, n: { properties: {} } };
-  expect(documentValue(value, valueSchema, { properties })).toEqual(value);
+  expect(() => documentValue(value, valueSchema, { properties }, lossHandler('fail'))).toThrow('as a date');
+  expect(documentValue(value, valueSchema, { properties }, lossHandler('allow'))).toEqual(value);
 });
 
 test('JSON without a schema keeps its digits, and has doubles where they suffice', () => {
