@@ -8,7 +8,10 @@ beforeAll(async () => {
   logrotate = await obtainProgram('logrotate', { debian: 'logrotate' });
 }, installTimeoutMs);
 
-test.each(Array.from({ length: 40 }, (_, index) => index + 1))('FileStreamSource passes schedule %i', async (seed) => {
+// The further seeds have a backlog in the old file, a backup beside a compressed copy, and a header-only successor.
+const seeds = [...Array.from({ length: 40 }, (_, index) => index + 1), 44, 2_006, 2_044];
+
+test.each(seeds)('FileStreamSource passes schedule %i', async (seed) => {
   const { violations, transcript } = await runSchedule(seed, await loadFileSource(), logrotate);
   expect(violations, transcript.join('\n')).toEqual([]);
 });

@@ -325,6 +325,15 @@ describe('a numbered file beside the log', () => {
     expect(await run(() => append('app1.log', 'other\n'), 900_000, 900_000)).toEqual(['one']);
   });
 
+  it('is read if it was written between a file that is gone and the log', async () => {
+    await write('app.log', 'one\n');
+    await run();
+    fs.rmSync(at('app.log'));
+    await write('app1.log', 'two\n');
+    await write('app.log', 'three\n');
+    expect([await run(), gaps]).toEqual([['two', 'three'], [expect.stringContaining('missing-file')]]);
+  });
+
   it('is left again if the log was only quiet', async () => {
     await write('app.log', `${full}\n`);
     await write('app1.log', 'other\n');

@@ -31,16 +31,25 @@ export async function search(
     if (kinshipOf(name, base) !== 'certain' && !isDated(name, base)) return false;
     return name.startsWith(base) || archiveName.test(relative(root, dirname(path)));
   };
+  const successorMs = (await fileAt(log))?.stats.birthtimeMs ?? 0;
+  // A numbered file whose whole life lies between that of a lost file and that of the log has had the log's name.
+  const isBetween = ({ path, stats }: RotatedFile): boolean =>
+    dirname(path) === root &&
+    Boolean(numberInSeries(basename(path), base)) &&
+    stats.mtimeMs <= successorMs &&
+    lost.some(({ mtimeMs }) => stats.birthtimeMs >= mtimeMs);
   const found: string[] = [];
+  const between: string[] = [];
   for (const path of paths) {
     const isNamed = sinceMs !== undefined && isArchived(path);
     const file = path !== log && (isNamed || lost.length > 0) ? await fileAt(path) : undefined;
     if (file === undefined) continue;
+    if (sinceMs !== undefined && isBetween(file)) between.push(path);
     let isOwn = isNamed && file.stats.mtimeMs >= sinceMs;
     for (const entry of lost) isOwn ||= await isFileOf(entry, file, stem, config);
     if (isOwn) found.push(path);
   }
-  return found;
+  return found.length > 0 ? found : between;
 }
 
 async function isFileOf(entry: Entry, file: RotatedFile, stem: string, config: SplitConfig): Promise<boolean> {

@@ -263,6 +263,8 @@ export class Survey {
     const open = intactFileOf(entry);
     if (open === undefined) return;
     const { mtimeMs, nlink, size } = await open.stat();
+    // Earlier backups are copies as well.
+    let longest: { readonly file: RotatedFile; readonly length: number } | undefined;
     for (const file of this.#candidatesOf(entry)) {
       const { format, stats } = file;
       const isNoNewer = stats.mtimeMs <= mtimeMs;
@@ -272,8 +274,13 @@ export class Survey {
       const isJustPacked = nlink === 0 && !this.#wasAway && !file.isDoubtful;
       const isCopy =
         format === 'other' ? isNoNewer || isJustPacked : await this.#isBeginningOf(file, open, isNoNewer || size === 0);
-      if (isCopy) return this.#claimByContent(entry, { file, kind: 'contained' });
+      if (!isCopy) continue;
+      const length = format === 'other' ? size : ((await this.#lengthOf(file)) ?? 0);
+      if (!isNoNewer && length <= headBytes && length < positionOf(entry)) continue;
+      if (length > (longest?.length ?? -1)) longest = { file, length };
+      if (length >= size) break;
     }
+    if (longest !== undefined) await this.#claimByContent(entry, { file: longest.file, kind: 'contained' });
   }
 
   async #matchContent(entry: Entry): Promise<void> {
@@ -358,12 +365,14 @@ export class Survey {
     const leadMs = entry.mtimeMs - file.stats.mtimeMs;
     const isTruncated = entry === this.#ledger.log && this.log !== undefined && hasIdentityOf(entry, this.log.stats);
     if (!isTruncated || file === this.log || leadMs < 0 || leadMs > truncationDelayMaxMs) return false;
-    const size = await this.#ask(file, async (one) =>
-      one instanceof GzipFile ? (await one.trailer()).end : file.stats.size,
-    );
+    const size = await this.#lengthOf(file);
     if (size === undefined || size >= offset.position) return false;
     // The digest of the offset cannot confirm a file that is shorter than what it covers.
     return size < headBytes ? !file.isDoubtful : await this.#fits(file, headOf(offset));
+  }
+
+  #lengthOf(file: RotatedFile): Promise<number | undefined> {
+    return this.#ask(file, async (one) => (one instanceof GzipFile ? (await one.trailer()).end : file.stats.size));
   }
 
   async #isInFirstLine(file: RotatedFile, position: number): Promise<boolean> {
