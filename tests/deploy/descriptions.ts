@@ -35,5 +35,5 @@ export const descriptions: Descriptions = {
   'edits-services': 'The same for the variables of connect.yml and monitoring.yml. Not with --short',
   replacement:
     'Each host is powered off and replaced under load, with interruptions and a second fault. Not with --short',
-  upgrade: 'The upgrade of hosts from 0.1.0, and their migration to TLS and authentication. Not with --short',
+  upgrade: 'The upgrade of hosts from 0.9.1, and their migration to TLS and authentication. Not with --short',
 };

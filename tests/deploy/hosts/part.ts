@@ -44,7 +44,7 @@ export const parts: readonly Part[] = (['oldest', 'newest'] as const).flatMap((a
         await inFreshHosts(results, age, (cluster) => new Replacements(cluster, results).all(), { size: hostCount });
       },
     },
-    // Upgrades a plaintext cluster of release 0.1.0 to the current version with TLS and authentication.
+    // Upgrades a plaintext cluster of release 0.9.1 to the current version with TLS and authentication.
     {
       name: `upgrade${suffix}`,
       async run(results, form) {

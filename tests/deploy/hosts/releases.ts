@@ -8,21 +8,19 @@ import { cache } from './image.ts';
 const project = join(import.meta.dirname, '..', '..', '..');
 const timeoutMs = 300_000;
 
-/** The first release was never packaged, so its archive is a checkout with its dependencies. */
-export const earlier = releases['0.1.0'];
+/** The release from which a rolling upgrade is promised. */
+export const earlier = releases['0.9.1'];
 
-/** $0 is the checkout of the project, $1 the commit, $2 the new folder of the release, $3 its archive. */
+/** $0 is the checkout of the project, $1 the commit, $2 a folder for its clone, $3 the processor, $4 the archive. */
 const packEarlier = `
   set -eu
   rm -rf "$2"
-  mkdir -p "$2"
-  git -C "$0" archive "$1" | tar -x -C "$2"
+  git clone --quiet --no-checkout "$0" "$2"
   cd "$2"
-  npm install --omit=dev --ignore-scripts --no-audit --no-fund --loglevel=error
-  mkdir -p node_modules/.bin
-  cp -L "$0/node_modules/.bin/node" node_modules/.bin/node
-  tar -C .. -c "$(basename "$2")" | gzip -1 > "$3.partial"
-  mv "$3.partial" "$3"
+  git checkout --quiet "$1"
+  npm install --no-save --no-audit --no-fund --loglevel=error
+  node_modules/.bin/node scripts/release/main.ts --target "linux-$3" --output packed
+  mv "packed/$(basename "$4")" "$4"
   rm -rf "$2"`;
 
 /** A folder with the current release and, if requested and available, the release `earlier`. */
@@ -48,10 +46,10 @@ export async function buildReleases(wantsEarlier: boolean): Promise<Releases> {
   return { folder, version, earlierUnavailable };
 }
 
-export async function buildEarlier(folder: string): Promise<string | undefined> {
+async function buildEarlier(folder: string): Promise<string | undefined> {
   const archive = archiveOf(folder, earlier.version);
   if (existsSync(archive)) return undefined;
-  const argv = ['-c', packEarlier, project, earlier.commit, join(folder, `naru-${earlier.version}`), archive];
+  const argv = ['-c', packEarlier, project, earlier.commit, join(folder, 'clone'), process.arch, archive];
   const { status, stdout, stderr } = await run('sh', argv, { timeoutMs });
   return status === 0 ? undefined : lastLine(stderr || stdout);
 }
