@@ -18,6 +18,8 @@ const ownSettings = new Set(
     ...Object.values(clientSettings),
   ].flatMap((settings) => Object.keys(settings)),
 );
+/** Release notes may name these settings. */
+const deleted = new Set(['flush.keeps.records']);
 const firstParts = new Set(Array.from(ownSettings, (name) => name.split('.')[0]));
 const lastParts = new Set(Array.from(ownSettings, (name) => name.split('.').at(-1)));
 
@@ -36,7 +38,7 @@ const alone = /^[a-z\d]+(?:\.[a-z\d]+)+$/;
 export function unknownSettings(page: Page): string[] {
   return codeOf(page).flatMap((code) =>
     namesIn(code).flatMap((name) => {
-      const problem = problemOf(name);
+      const problem = deleted.has(name) && page.path.startsWith('docs/releases/') ? undefined : problemOf(name);
       return problem === undefined ? [] : [`${page.path}:${code.line}: there is no setting ${name}: ${problem}`];
     }),
   );
