@@ -31,6 +31,27 @@ describe('a repair', () => {
     await stage.until(async () => (await lastRepair(topic))?.isAutomatic === undefined);
   });
 
+  it('that no sink can learn of stops the source until an operator accepts it', async () => {
+    const config = {
+      ...often,
+      transforms: 'route',
+      'transforms.route.type': 'RegexRouter',
+      'transforms.route.regex': '.+',
+      'transforms.route.replacement': 'deletes',
+      'transforms.route.predicate': 'tombstone',
+      predicates: 'tombstone',
+      'predicates.tombstone.type': 'RecordIsTombstone',
+    };
+    await create('routed');
+    const task = await capture('routed', config);
+    await events('routed', 1);
+    await query('TRUNCATE routed; INSERT INTO routed VALUES (2)');
+    expect(await stage.failureOf(task)).toMatch(/keep their stale rows.*--dismiss unannounced:db\.public\.routed/);
+    await notes('routed').dismiss('unannounced:db.public.routed');
+    await capture('routed', config);
+    expect(await summary('routed', 3)).toBe('r1 c2 r2');
+  });
+
   it('follows added partitions of the topic', async () => {
     await create('spread');
     await capture('spread', often);

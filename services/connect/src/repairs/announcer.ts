@@ -1,5 +1,6 @@
 import { type Admin, TopicAuthorizationError } from '@naru/client';
 import type { ConversionLoss } from '../api/converter.ts';
+import { ConnectError } from '../api/errors.ts';
 import {
   type Repair,
   type RepairCause,
@@ -70,8 +71,23 @@ export class Announcer implements SourceRepairs {
     const isWhole = topic !== undefined && !isPartial;
     const repair = isWhole ? await this.#announceStart(topic, tables, cause) : undefined;
     const id = `unannounced:${topic ?? ownTopic}`;
-    await (repair ? warnings?.clear(id) : warnings?.raise(this.#unannounced(id, tables, isWhole)));
+    // The events of an outbox make no copies.
+    const isOutbox = this.#scope.plan.transforms.some(({ name }) => name.endsWith('EventRouter'));
+    if (repair) await warnings?.clear(id);
+    else if (cause === undefined) await warnings?.raise(this.#unannounced(id, tables, isWhole));
+    else if (cause === 'rows' && !isOutbox) await this.#stopUnlessDismissed(this.#unannounced(id, tables, isWhole));
     return repair;
+  }
+
+  /** No sink would learn that rows have vanished. */
+  async #stopUnlessDismissed(warning: Warning): Promise<void> {
+    const { context, host, spec } = this.#scope;
+    await context.warnings?.raise(warning);
+    if ((await host.readNotes()).warnings.some(({ id, isDismissed }) => id === warning.id && isDismissed)) return;
+    const dismissal = repairCommand(spec.connector, ['--dismiss', warning.id]);
+    throw new ConnectError(
+      `${warning.message}. ${warning.steps?.[0]?.text} To accept this for later repairs too, run \`${dismissal}\``,
+    );
   }
 
   otherOwners(resource: string, isTaken: boolean): Promise<string[]> {
