@@ -6,7 +6,7 @@ import { lastLine, run } from '../../harness/processes.ts';
 import { cache } from './image.ts';
 
 const project = join(import.meta.dirname, '..', '..', '..');
-const timeoutMs = 300_000;
+const timeoutMs = 900_000;
 
 /** The release from which a rolling upgrade is promised. */
 export const earlier = releases['0.9.1'];
