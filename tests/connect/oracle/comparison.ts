@@ -48,9 +48,11 @@ export const postgresSameCast = `
 type Equality = (column: Column, b: string) => string;
 
 const postgresEquality: Equality = ({ name, kind, output }, b) => {
+  if (output) return `same_cast(a.${name}::text, ${b}, '${output}')`;
+  const isSame = `same(a.${name}, ${b}, '${widest(kind)}')`;
   // Without a schema, an array arrives as JSON.
-  const isSame = `same(a.${name}, ${b}, '${widest(kind)}') OR to_jsonb(a.${name}) = to_jsonb(${b}) AND ${kind.type.endsWith('[]')}`;
-  return output ? `same_cast(a.${name}::text, ${b}, '${output}')` : isSame;
+  const isSameJson = `pg_typeof(${b}) = 'jsonb'::regtype AND to_jsonb(a.${name}) = to_jsonb(${b})`;
+  return kind.type.endsWith('[]') ? `${isSame} OR ${isSameJson}` : isSame;
 };
 
 const mysqlEquality: Equality = ({ name, kind }, b) =>

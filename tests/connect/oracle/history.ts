@@ -303,7 +303,8 @@ export class History {
       return `${name} ${(draws.has('other-types') && draws.pick([type, ...others])) || type}`;
     });
     const create = `CREATE TABLE ${this.copy} (${this.#fixedColumns()}, ${columns}${this.#primaryKey()})`;
-    const foreign = `INSERT INTO ${this.copy} (id, ${this.pipeline.mode ? 'batch' : 'line'}) VALUES (${foreignId}, '0')`;
+    const required = this.pipeline.mode ? 'batch' : 'line';
+    const foreign = `INSERT INTO ${this.copy} (id, ${required}) VALUES (${foreignId}, '0')`;
     return draws.has('shared-copy') ? `${create}; ${foreign}` : create;
   }
 
@@ -341,6 +342,8 @@ export class History {
   }
 
   /** MySQL has no defaults for many types, and refuses those that are out of range. */
-  readonly #define = ({ name, kind, isRequired, hasDefault }: Column): string =>
-    `${name} ${kind.type} ${isRequired ? 'NOT NULL' : 'NULL'}${hasDefault && !this.#catalog.isMysql ? ` DEFAULT ${kind.constant}` : ''}`;
+  readonly #define = ({ name, kind, isRequired, hasDefault }: Column): string => {
+    const preset = hasDefault && !this.#catalog.isMysql ? ` DEFAULT ${kind.constant}` : '';
+    return `${name} ${kind.type} ${isRequired ? 'NOT NULL' : 'NULL'}${preset}`;
+  };
 }
