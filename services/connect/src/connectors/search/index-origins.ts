@@ -70,10 +70,11 @@ export class IndexOrigins {
 
   /** Returns undefined if the worker's client lacks the permissions of the connector's consumer. */
   async #endsOf(topic: string): Promise<bigint[] | undefined> {
-    await using admin = this.#context.client.admin();
+    const admin = this.#context.client.admin();
     const ranges = await admin
       .fetchTopicOffsets(topic)
-      .catch((error) => (error instanceof TopicAuthorizationError ? undefined : Promise.reject(error)));
+      .catch((error) => (error instanceof TopicAuthorizationError ? undefined : Promise.reject(error)))
+      .finally(() => admin.close());
     return ranges?.sort((a, b) => a.partition - b.partition).map(({ high }) => high);
   }
 
