@@ -39,6 +39,22 @@ describe.for(products)('the polling source for $product', ({ product, start, typ
     expect((await values('db-typed', 2)).slice(0, 2)).toEqual([row, row]);
   });
 
+  if (product === 'SQLite')
+    it('stops at text that is not UTF-8 and at a Julian day, but not at a replacement character', async () => {
+      await run(
+        'CREATE TABLE valid (v text)',
+        "INSERT INTO valid VALUES ('\ufffd'), (NULL), ('')",
+        'CREATE TABLE latin (v text)',
+        "INSERT INTO latin VALUES (CAST(x'4dfc' AS text))",
+        'CREATE TABLE julian (v datetime)',
+        "INSERT INTO julian VALUES (julianday('2030-01-31'))",
+      );
+      expect(await stage.failureOf(await poll('latin', { mode: 'bulk' }))).toContain('not UTF-8');
+      expect(await stage.failureOf(await poll('julian', { mode: 'bulk' }))).toContain('Julian day');
+      await poll('valid', { mode: 'bulk' });
+      expect((await values('valid', 3)).slice(0, 3)).toEqual([{ v: '\ufffd' }, { v: null }, { v: '' }]);
+    });
+
   it('continues after the last primary key, also beyond 2^53, and follows new columns', async () => {
     const large = 2n ** 53n;
     await run('CREATE TABLE counted (id bigint PRIMARY KEY)', `INSERT INTO counted VALUES (${large}), (-5), (0)`);

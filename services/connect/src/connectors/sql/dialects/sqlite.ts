@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import process from 'node:process';
 import type { SQLInputValue, StatementSync } from 'node:sqlite';
 import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts';
@@ -75,6 +76,12 @@ const bound = (values: readonly unknown[] = []): SQLInputValue[] =>
     typeof value === 'boolean' || Number.isSafeInteger(value) ? BigInt(value as number) : (value as SQLInputValue),
   );
 
+/** SQLite stores any bytes as text, and Node replaces the invalid ones. */
+function invalidTextSql(sql: string, name: string): string {
+  const column = dialect.quote(name);
+  return `SELECT 1 FROM (${sql}) WHERE NOT is_utf8(iif(typeof(${column}) = 'text', CAST(${column} AS BLOB), NULL))`;
+}
+
 export async function openSqlite(path: string, readOnly: boolean): Promise<Database> {
   const sqlite = process.getBuiltinModule?.('node:sqlite');
   if (!sqlite?.StatementSync.prototype.setReturnArrays) throw new ConnectError('SQLite needs Node 22.16 or later');
@@ -96,6 +103,7 @@ export async function openSqlite(path: string, readOnly: boolean): Promise<Datab
     }
   };
   const file = await attempt(() => new sqlite.DatabaseSync(path, { readOnly, timeout: busyTimeoutMs }));
+  file.function('is_utf8', (bytes) => Number(bytes === null || isUtf8(bytes as Uint8Array)));
   const prepare = (sql: string): StatementSync => {
     const statement = file.prepare(sql);
     statement.setReadBigInts(true);
@@ -114,11 +122,18 @@ export async function openSqlite(path: string, readOnly: boolean): Promise<Datab
       try {
         const statement = prepare(sql);
         const result = statement.iterate(...bound(values)) as unknown as Iterable<unknown[]>;
-        for await (const rows of batchesOf(result, batchRows))
-          yield {
-            columns: statement.columns().map(({ name, type }, i) => ({ name, ...typeOf(type, rows, i) })),
-            rows,
-          };
+        const valid = new Set<string>();
+        for await (const rows of batchesOf(result, batchRows)) {
+          const columns = statement.columns().map(({ name, type }, i) => ({ name, ...typeOf(type, rows, i) }));
+          for (const [i, { name }] of columns.entries()) {
+            if (valid.has(name) || !rows.some((row) => typeof row[i] === 'string' && row[i].includes('\ufffd')))
+              continue;
+            if (prepare(invalidTextSql(sql, name)).get(...bound(values)))
+              throw new Error(`the column ${name} has text that is not UTF-8: correct it, or use a query with hex()`);
+            valid.add(name);
+          }
+          yield { columns, rows };
+        }
       } catch (error) {
         throw failure(error);
       }

@@ -41,6 +41,8 @@ type Reading = readonly [schema: Schema, read: (raw: unknown) => unknown];
 const schemasMax = 100;
 /** The start of the year 10000. */
 const yearsMaxMs = 253_402_300_800_000;
+/** SQLite's `julianday()` of the years 1 to 9999. As seconds, these are six weeks of 1970. */
+const julianDays = { min: 1_721_425, max: 5_373_485 };
 
 /** If losses are allowed, a value outside of its column's type is text, in a record whose schema says so. */
 export function rowReader(name: string, columns: Rows['columns'], scope: ReadScope): RowReader {
@@ -137,6 +139,8 @@ function temporalReading(
     if (typeof raw !== 'string') {
       const number = numberOf(raw);
       if (!(Math.abs(number) < yearsMaxMs)) throw new DataError('the number counts neither seconds nor milliseconds');
+      if (number >= julianDays.min && number < julianDays.max)
+        throw new DataError('the number may be a Julian day: use a query with datetime()');
       const [whole, unitUs] = [Math.floor(number), Math.abs(number) < secondsMax ? 1e6 : 1e3];
       const us = BigInt(whole) * BigInt(unitUs) + BigInt(Math.round((number - whole) * unitUs));
       return us * unitNs.microseconds;
