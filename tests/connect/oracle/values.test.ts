@@ -184,7 +184,14 @@ describe('other databases', () => {
       const records = await route.capture(postgres(), from);
       await route.write(server(), 'p', await converted(route, records, turn), evolving);
       await route.write(postgres(), to, await route.poll(server(), 'p', inUtc));
-      expectExact(await postgresVerdicts(postgres(), chosen, from, to), route, 0.75);
+      // MariaDB and SQLite have a single zero, and SQL's `=` does not tell the two apart.
+      const isZero = ({ detail }: Verdict): boolean => entry.product !== 'MySQL' && detail.endsWith(': -0 became 0');
+      const verdicts = await postgresVerdicts(postgres(), chosen, from, to);
+      expectExact(
+        verdicts.map((one) => (isZero(one) ? { ...one, outcome: 'equal' } : one)),
+        route,
+        0.75,
+      );
     });
 
     if (entry.product === 'SQLite') return;
