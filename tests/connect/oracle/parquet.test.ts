@@ -84,7 +84,7 @@ it('DuckDB reads the captured values with their types', { timeout: 1_800_000 }, 
   ];
   await fillPostgres(server(), 't', types);
   // The expected texts are PostgreSQL's, and not those of ISO 8601.
-  const captured = await route.capture(server(), 't', { 'types.as.text': 'interval,timetz' });
+  const captured = await route.capture(server(), 't', { 'types.as.text': 'interval,_interval,timetz,_timetz' });
   const records = await route.convert(captured, (topic) => converterNames[(Number(topic) + seed) % 4]!);
   const byTable = Map.groupBy(records, ({ topic }) => Number(topic));
   const session = await server().connect();
