@@ -83,11 +83,11 @@ it('DuckDB reads the captured values with their types', { timeout: 1_800_000 }, 
     { type: 'timestamp', category: 'D', values: ['2024-05-06 07:08:09'] },
   ];
   await fillPostgres(server(), 't', types);
-  // The expected texts are PostgreSQL's, and not those of ISO 8601.
-  const captured = await route.capture(server(), 't', { 'types.as.text': 'interval,_interval,timetz,_timetz' });
+  const captured = await route.capture(server(), 't', { 'types.as.text': 'timetz' });
   const records = await route.convert(captured, (topic) => converterNames[(Number(topic) + seed) % 4]!);
   const byTable = Map.groupBy(records, ({ topic }) => Number(topic));
   const session = await server().connect();
+  await session.query('SET intervalstyle = iso_8601');
   const tables: object[] = [];
   for (const [i, { type }] of types.entries()) {
     const [, columns, text = 'concat(x)'] = expectations.find(([pattern]) => pattern.test(type))!;
