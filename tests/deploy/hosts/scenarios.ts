@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { withVariables } from '../ansible/manual.ts';
 import type { Form, Results } from '../part.ts';
 import { refuseBadInput } from './bad-input.ts';
 import type { Access, Cluster } from './cluster.ts';
@@ -39,7 +40,9 @@ export async function deploy(cluster: Cluster, form: Form, results: Results): Pr
 
 /** Sets up a cluster of an earlier release and upgrades it to the current release. */
 export async function upgrade(cluster: Cluster, version: string, results: Results): Promise<void> {
+  cluster.edit((inventory) => withVariables(inventory, { security: 'plaintext' }));
   await setUp(cluster, ['site'], results);
+  cluster.edit((inventory) => withVariables(inventory, { security: undefined }));
   await cluster.expectNoChange();
   await underLoad(cluster, results, () => cluster.upgrade(version), 'plaintext');
   for (const host of cluster.hosts) {
