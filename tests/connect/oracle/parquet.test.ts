@@ -83,7 +83,7 @@ it('DuckDB reads the captured values with their types', { timeout: 1_800_000 }, 
     { type: 'timestamp', category: 'D', values: ['2024-05-06 07:08:09'] },
   ];
   await fillPostgres(server(), 't', types);
-  const captured = await route.capture(server(), 't', { 'types.as.text': 'timetz' });
+  const captured = await route.capture(server(), 't', { 'types.as.text': 'interval,timetz' });
   const records = await route.convert(captured, (topic) => converterNames[(Number(topic) + seed) % 4]!);
   const byTable = Map.groupBy(records, ({ topic }) => Number(topic));
   const session = await server().connect();
