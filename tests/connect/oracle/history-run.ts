@@ -79,7 +79,7 @@ export async function runHistories(site: Site, seeds: readonly number[], options
   await playRound(run, 0);
   await startConnectors(run, 0);
   await settle(run, 0);
-  await Promise.all([playRound(run, 1), startConnectors(run, 1).then(() => hasCrashes && crash(run))]);
+  await Promise.all([playRound(run, 1), startConnectors(run, 1).then(() => (hasCrashes ? crash(run) : undefined))]);
   const missed = 3 + ((seeds[0] ?? 0) % (rounds - 3));
   for (let round = 2; round < rounds; round++) {
     const restart = (): Promise<void> => site.server.kill().then(() => site.server.start());
@@ -202,12 +202,14 @@ async function publishedText({ cluster, worker, plays }: Run): Promise<string> {
     parts.push(JSON.stringify([await worker.status(name), await worker.request('GET', `/connectors/${name}/offsets`)]));
   await using admin = cluster.client.admin();
   const described = await admin.describeTopics((await admin.listTopics()).map(({ name }) => name)).orThrow();
-  const partitions = described.flatMap((one) => one.partitions.map((_, partition) => ({ topic: one.name, partition })));
+  const partitions = described.flatMap((one) =>
+    'error' in one ? [] : one.partitions.map((_, partition) => ({ topic: one.name, partition })),
+  );
   await using consumer = cluster.client.consumer({ autoOffsetReset: 'earliest', maxPollRecords: 100_000 });
   consumer.assign(partitions);
   for (const end of await consumer.endOffsets(partitions))
     while ((await consumer.position(end)) < end.offset)
       for (const { topic, key, value, headers } of await consumer.poll(50))
-        parts.push(topic, key, value, ...[...headers].map((header) => header.value));
+        parts.push(topic, key, value, ...[...headers].flat());
   return parts.join(' ');
 }
