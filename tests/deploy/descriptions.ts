@@ -8,7 +8,7 @@ export const descriptions: Descriptions = {
   'kubernetes-install': 'The installation with the topics and users of a file, and a rollout behind a drained machine',
   'kubernetes-accepted': 'The API server accepts the components, and each overlay over that of every release',
   'kubernetes-lifecycle':
-    'An upgrade from 0.6.0, a lost machine, full volumes, a renewal, and a copy through an export',
+    'An upgrade from 0.9.1, a lost machine, full volumes, a renewal, and a copy through an export',
   'kubernetes-rollout': 'Rollouts with a wrong setting, an interruption, a new volume, and kubectl apply',
   'kubernetes-damage':
     "A rollout stops at the first node on a wrong directory, also with a user's defaults for kubectl",
@@ -35,5 +35,6 @@ export const descriptions: Descriptions = {
   'edits-services': 'The same for the variables of connect.yml and monitoring.yml. Not with --short',
   replacement:
     'Each host is powered off and replaced under load, with interruptions and a second fault. Not with --short',
-  upgrade: 'The upgrade of hosts from 0.9.1, and their migration to TLS and authentication. Not with --short',
+  upgrade: 'The upgrade of a secured cluster that the playbooks of 0.9.1 have installed. Not with --short',
+  'to-tls': 'A plaintext cluster, and its migration to TLS and authentication under load. Not with --short',
 };

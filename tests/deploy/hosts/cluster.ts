@@ -51,6 +51,11 @@ export class Cluster {
     this.#inventory = change(this.#inventory);
   }
 
+  /** Changes the playbooks of all later runs. */
+  usePlaybooks(folder: string): void {
+    this.#playbooks.folder = folder;
+  }
+
   addGroup(group: string, hosts: readonly Host[]): void {
     this.#inventory += `[${group}]\n${hosts.map(({ name }) => `${name}\n`).join('')}`;
   }

@@ -10,7 +10,7 @@ import { checkMistakes } from './mistakes.ts';
 import { Playbooks } from './playbooks.ts';
 import { buildReleases, earlier, type Releases } from './releases.ts';
 import { hostCount, Replacements } from './replacement.ts';
-import { deploy, upgrade } from './scenarios.ts';
+import { deploy, migrateToTls, upgrade } from './scenarios.ts';
 import { checkMachine, World } from './world.ts';
 
 const wholeScenarios = {
@@ -19,6 +19,7 @@ const wholeScenarios = {
   disks: checkDisks,
   edits: editCluster,
   'edits-services': editServices,
+  'to-tls': migrateToTls,
 };
 
 /** Each scenario runs with the oldest and with the newest ansible-core. */
@@ -44,13 +45,12 @@ export const parts: readonly Part[] = (['oldest', 'newest'] as const).flatMap((a
         await inFreshHosts(results, age, (cluster) => new Replacements(cluster, results).all(), { size: hostCount });
       },
     },
-    // Upgrades a plaintext cluster of release 0.9.1 to the current version with TLS and authentication.
     {
       name: `upgrade${suffix}`,
       async run(results, form) {
         if (form === 'short') return;
         const options = { version: earlier.version };
-        await inFreshHosts(results, age, (cluster, { version }) => upgrade(cluster, version, results), options);
+        await inFreshHosts(results, age, (cluster, releases) => upgrade(cluster, releases, results), options);
       },
     },
   ];

@@ -10,6 +10,7 @@ const timeoutMs = 1_800_000;
 
 /** Runs the playbooks of deploy/ansible as an operator does: with an inventory, over ssh. */
 export class Playbooks {
+  folder: string = playbookFolder;
   readonly #site: Site;
   readonly #ansible: Ansible;
 
@@ -25,14 +26,14 @@ export class Playbooks {
 
   async play(name: string, inventory: string, ...argv: string[]): Promise<Played> {
     const { command, env } = this.#prepare(name, inventory, argv);
-    return this.#record(name, await this.#site.world.run(command, { cwd: playbookFolder, env, timeoutMs }));
+    return this.#record(name, await this.#site.world.run(command, { cwd: this.folder, env, timeoutMs }));
   }
 
   /** Terminates the run as soon as its output matches `pattern`. */
   async interrupt(name: string, inventory: string, pattern: RegExp, ...argv: string[]): Promise<Played> {
     const { command, env } = this.#prepare(name, inventory, argv);
     const variables = Object.entries({ ...env, PYTHONUNBUFFERED: '1' }).map(([key, value]) => `${key}=${value}`);
-    const running = this.#site.world.start(['env', ...variables, ...command], playbookFolder);
+    const running = this.#site.world.start(['env', ...variables, ...command], this.folder);
     let stdout = '';
     await new Promise<void>((resolve) => {
       for (const stream of [running.process.stdout, running.process.stderr]) {

@@ -54,6 +54,13 @@ async function buildEarlier(folder: string): Promise<string | undefined> {
   return status === 0 ? undefined : lastLine(stderr || stdout);
 }
 
+/** Returns the folder of the playbooks that the earlier release ships. */
+export async function unpackEarlierPlaybooks({ folder }: Releases): Promise<string> {
+  const { status, stderr } = await run('tar', ['-C', cache, '-xf', archiveOf(folder, earlier.version)], { timeoutMs });
+  if (status !== 0) throw new Error(`tar: ${lastLine(stderr)}`);
+  return join(cache, `naru-${earlier.version}`, 'deploy/ansible');
+}
+
 function archiveOf(folder: string, version: string): string {
   return join(folder, `naru-${version}-linux-${process.arch}.tar.gz`);
 }

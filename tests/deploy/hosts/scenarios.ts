@@ -1,12 +1,14 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { withVariables } from '../ansible/manual.ts';
+import { playbookFolder } from '../ansible/output.ts';
 import type { Form, Results } from '../part.ts';
 import { refuseBadInput } from './bad-input.ts';
 import type { Access, Cluster } from './cluster.ts';
 import { checkDryRuns } from './dry-run.ts';
 import type { Host } from './host.ts';
 import { Load } from './load.ts';
+import { type Releases, unpackEarlierPlaybooks } from './releases.ts';
 import { checkBackupAndRestore } from './restore.ts';
 import { deployServices } from './services.ts';
 import { checkSecurityFolder, monitorWithExistingTools } from './surroundings.ts';
@@ -38,26 +40,29 @@ export async function deploy(cluster: Cluster, form: Form, results: Results): Pr
   await checkBackupAndRestore(cluster, results);
 }
 
-/** Sets up a cluster of an earlier release and upgrades it to the current release. */
-export async function upgrade(cluster: Cluster, version: string, results: Results): Promise<void> {
-  cluster.edit((inventory) => withVariables(inventory, { security: 'plaintext' }));
+/** Sets up a cluster with the playbooks of the earlier release, and upgrades it with those of the current one. */
+export async function upgrade(cluster: Cluster, releases: Releases, results: Results): Promise<void> {
+  const { version } = releases;
+  cluster.usePlaybooks(await unpackEarlierPlaybooks(releases));
   await setUp(cluster, ['site'], results);
-  cluster.edit((inventory) => withVariables(inventory, { security: undefined }));
-  await cluster.expectNoChange();
-  await underLoad(cluster, results, () => cluster.upgrade(version), 'plaintext');
+  cluster.usePlaybooks(playbookFolder);
+  await underLoad(cluster, results, () => cluster.upgrade(version));
   for (const host of cluster.hosts) {
     const { stdout } = await host.ssh('readlink /usr/local/naru');
     results.check(`${host.name} runs ${version}`, stdout.trim().endsWith(`naru-${version}`), stdout);
   }
   await cluster.expectNoChange();
-  await secure(cluster, results);
 }
 
 /**
  * Enables TLS and authentication on a plaintext cluster, first while plaintext clients are running, and then closes the
  * plaintext ports.
  */
-async function secure(cluster: Cluster, results: Results): Promise<void> {
+export async function migrateToTls(cluster: Cluster, results: Results): Promise<void> {
+  cluster.edit((inventory) => withVariables(inventory, { security: 'plaintext' }));
+  await setUp(cluster, ['site'], results);
+  cluster.edit((inventory) => withVariables(inventory, { security: undefined }));
+  await cluster.expectNoChange();
   await underLoad(cluster, results, () => cluster.play('secure'), 'plaintext');
   await cluster.expectNoChange();
   await underLoad(cluster, results, () => cluster.play('secure', '-e', 'close_plaintext=true'));

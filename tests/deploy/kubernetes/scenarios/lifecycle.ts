@@ -1,13 +1,11 @@
-import { releases } from '../../../compatibility/releases.ts';
-import { codeBlocks } from '../../../manual/pages.ts';
-import { control, must } from '../cluster/cluster.ts';
+import { base } from '../../../compatibility/releases.ts';
+import { control } from '../cluster/cluster.ts';
 import { currentImage, releasedArchive, unpacked } from '../cluster/images.ts';
 import { asAdmin } from '../harness/client-pod.ts';
 import { allNodes, brokers, coordinators } from '../harness/pod-history.ts';
 import type { Scenario } from '../harness/scenario.ts';
 import type { Site } from '../harness/site.ts';
 import { blockOf } from '../harness/steps.ts';
-import { repository } from '../manifests.ts';
 import {
   checkOrders,
   expendableMachine,
@@ -17,8 +15,6 @@ import {
   untilNoBrokerIsReady,
   writeOrders,
 } from './procedures.ts';
-
-const earlier = releases['0.6.0'];
 
 export const lifecycle: Scenario = {
   name: 'lifecycle',
@@ -38,32 +34,23 @@ export const lifecycle: Scenario = {
   },
 };
 
-/** Follows the page of that release, which creates the Secrets with kubectl. */
 async function installEarlierRelease(site: Site): Promise<void> {
-  const { operator, client } = site;
-  await site.cluster.load(await releasedArchive(earlier));
-  operator.useCheckout(unpacked(earlier));
-  // That page names the script relative to the checkout, and the manifests relative to its parent.
-  await operator.run('ln -s naru/deploy deploy');
-  const page = await must('git', ['show', `${earlier.commit}:docs/operations/kubernetes.md`], { cwd: repository });
-  const [installation = ''] = page.split('**5. Connect');
-  for (const block of codeBlocks(installation)) await operator.follow(block);
-  await site.untilUp(`${earlier.version} starts`);
-  await client.create();
-  await client.receiveCredentials();
+  await site.cluster.load(await releasedArchive(base));
+  site.operator.useCheckout(unpacked(base));
+  await site.install();
 }
 
+/** The operator's files stay as they are. */
 async function upgrade(site: Site): Promise<void> {
   const { operator } = site;
   operator.useCheckout();
-  for (const step of ['createSecrets', 'kustomization', 'clusterFile'] as const) await operator.follow(step);
+  await operator.follow('createSecrets');
   await rollOutBehindDrain(site);
   const images = await operator.kubectl(`get pods ${allNodes.join(' ')} -o 'jsonpath={..spec..image}'`);
   site.checkNone(
     'all pods have the new image',
     images.split(' ').filter((image) => image !== currentImage),
   );
-  await site.client.receiveCredentials();
 }
 
 async function loseMachine(site: Site): Promise<void> {
