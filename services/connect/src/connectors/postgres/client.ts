@@ -93,6 +93,19 @@ export async function connect(
   }
 }
 
+/** Holds for a row of `pg_stat_activity` whose backend executes a statement or waits for a lock. */
+export const isAtWork = "coalesce(wait_event_type, '') NOT IN ('Client', 'Activity')";
+
+/** Runs a query in a session of its own, and returns whether it has a row. */
+export async function findsRow(login: Login, signal: AbortSignal, sql: string, value: string): Promise<boolean> {
+  const client = await connect(login, signal, { query_timeout: connectTimeoutMs }, []);
+  try {
+    return (await client.query(sql, [value])).rowCount !== 0;
+  } finally {
+    void client.end();
+  }
+}
+
 /** Whether the connection has failed, or the server reports a conflict, a shortage, a shutdown or a failover. */
 export function isTransient(error: unknown): boolean {
   const { severity, code = '' } = error as pg.DatabaseError;

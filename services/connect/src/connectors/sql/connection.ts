@@ -36,7 +36,7 @@ export const connectionSettings = {
     type: 'int',
     default: 120_000,
     min: -1,
-    doc: 'How long the server may be silent during a statement before the connector reconnects. 0 or -1 is no limit.',
+    doc: 'How long the server may be silent, without working on the statement, before the connector reconnects. 0 or -1 is no limit.',
   },
 } as const satisfies PluginSettings;
 

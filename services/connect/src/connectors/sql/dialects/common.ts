@@ -1,27 +1,12 @@
-import type { Socket } from 'node:net';
 import { DataError } from '../../../api/errors.ts';
 import type { TableColumn } from '../database.ts';
 
 /** How a session is used. */
 export interface Use {
   readonly signal: AbortSignal;
-  /** The longest silence of the server during a statement, or 0. */
+  /** The longest silence of a server that is not working on the statement, or 0. */
   readonly timeoutMs: number;
   readonly isReader: boolean;
-}
-
-/** Waits for the server's answer. If the socket is silent for too long, it is closed, which fails the driver's call. */
-export async function answered<T>(socket: Socket, timeoutMs: number, answer: Promise<T>): Promise<T> {
-  const expire = (): void =>
-    void socket.destroy(
-      new Error(`no answer for ${timeoutMs} ms: if the statement needs longer, raise query.timeout.ms`),
-    );
-  socket.setTimeout(timeoutMs).once('timeout', expire);
-  try {
-    return await answer;
-  } finally {
-    socket.setTimeout(0).off('timeout', expire);
-  }
 }
 
 export function quoted(name: string, mark: string, isTooLong = false): string {

@@ -14,7 +14,7 @@ import {
   type Rows,
   UniqueError,
 } from '../database.ts';
-import { answered, batchesOf, timeText, type Use } from './common.ts';
+import { batchesOf, timeText, type Use } from './common.ts';
 import { constraintsOf } from './mysql-constraints.ts';
 import {
   columnsSql,
@@ -27,6 +27,7 @@ import {
   tableOfKeys,
   typeName,
 } from './mysql-types.ts';
+import { answered, type Backend } from './silence.ts';
 
 /** InnoDB's default for the locks of rows. */
 const lockWaitSeconds = 50;
@@ -72,8 +73,14 @@ const dialect: Omit<Dialect, 'typeName'> = {
 
 const offsetSql = (days: number): string => `TIME_FORMAT(TIMEDIFF(FROM_UNIXTIME(UNIX_TIMESTAMP() + ${days} * 86400),
   UTC_TIMESTAMP() + INTERVAL ${days} DAY), '%H:%i')`;
+/** After a restart or a failover, another session can have the same id, but not also the same client port. */
+const thread = "CONCAT(id, ' ', host)";
+/** Selects the id of a thread, and whether it is working. */
+const threadSql = `SELECT id, command IN ('Query', 'Prepare', 'Execute') AND COALESCE(state, '') NOT REGEXP ' (net|client)$'
+  FROM information_schema.processlist WHERE ${thread} = ?`;
 /** A zone that equals UTC today is given by its offset in the other season. */
-const serverSql = `SELECT VERSION(), COALESCE(NULLIF(${offsetSql(0)}, '00:00'), ${offsetSql(183)}), MIN(collation_name)
+const serverSql = `SELECT VERSION(), COALESCE(NULLIF(${offsetSql(0)}, '00:00'), ${offsetSql(183)}), MIN(collation_name),
+    (SELECT ${thread} FROM information_schema.processlist WHERE id = CONNECTION_ID())
   FROM information_schema.collations WHERE collation_name IN ('utf8mb4_0900_bin', 'utf8mb4_nopad_bin')`;
 const keySettingsSql = `SHOW VARIABLES WHERE Value = 'ON'
   AND Variable_name IN ('sql_require_primary_key', 'sql_generate_invisible_primary_key', 'innodb_force_primary_key')`;
@@ -109,6 +116,7 @@ interface Session {
   readonly connection: mysql.Connection;
   readonly flavor: Flavor;
   readonly timeZone: string;
+  readonly thread: string;
 }
 
 const socketOf = (connection: mysql.Connection): Socket => (connection as unknown as { stream: Socket }).stream;
@@ -136,7 +144,7 @@ async function connect(login: Login, allowPublicKeyRetrieval: boolean): Promise<
     const query = (sql: string) =>
       answered(socketOf(connection), connectTimeoutMs, connection.promise().query<mysql.RowDataPacket[]>(sql));
     const [rows] = await query(serverSql);
-    const [version = '', offset = '', collation] = (rows as unknown as string[][])[0]!;
+    const [version = '', offset = '', collation, thread = ''] = (rows as unknown as string[][])[0]!;
     await query(sessionSql);
     const [keySettings] = await query(keySettingsSql);
     const flavor = {
@@ -144,7 +152,7 @@ async function connect(login: Login, allowPublicKeyRetrieval: boolean): Promise<
       isMariaDb: version.includes('MariaDB'),
       needsKeys: keySettings.length > 0,
     };
-    return { connection, flavor, timeZone: offset.replace(/^(?!-)/, '+') };
+    return { connection, flavor, thread, timeZone: offset.replace(/^(?!-)/, '+') };
   } catch (error) {
     connection.destroy();
     const hasNoTls = (error as mysql.QueryError).code === 'HANDSHAKE_NO_SSL_SUPPORT';
@@ -157,18 +165,36 @@ async function connect(login: Login, allowPublicKeyRetrieval: boolean): Promise<
 const bound = (values: readonly unknown[]) =>
   values.map((value) => (typeof value === 'number' || typeof value === 'bigint' ? String(value) : value)) as string[];
 
+function backendOf(thread: string, open: () => Promise<Database>): Backend {
+  const ask = async (ends: boolean): Promise<boolean> => {
+    const { select, run, close } = await open();
+    try {
+      const [row] = await select(threadSql, [thread]);
+      if (row && ends) await run(`KILL ${row[0]}`);
+      return Number(row?.[1]) === 1;
+    } finally {
+      await close();
+    }
+  };
+  return { isWorking: () => ask(false), end: () => ask(true) };
+}
+
+/** A session that `isAsking` about another one opens no third one. */
 export async function openMysql(
   login: Login,
   allowPublicKeyRetrieval: boolean,
-  { signal, timeoutMs }: Use,
+  { signal, timeoutMs }: Omit<Use, 'isReader'>,
+  isAsking = false,
 ): Promise<Database> {
-  const { connection, flavor, timeZone } = await connect(login, allowPublicKeyRetrieval);
+  const { connection, flavor, timeZone, thread } = await connect(login, allowPublicKeyRetrieval);
+  const openSecond = () => openMysql(login, allowPublicKeyRetrieval, { signal, timeoutMs: connectTimeoutMs }, true);
+  const backend = isAsking ? undefined : backendOf(thread, openSecond);
   const promises = connection.promise();
   // Unlike the driver's own `destroy`, an error of the socket also fails the statement that is running.
   const destroy = (): void => void socketOf(connection).destroy(new Error('the session was closed'));
   signal.addEventListener('abort', destroy);
   const awaited = <T>(answer: Promise<T>): Promise<T> =>
-    answered(socketOf(connection), timeoutMs, answer).catch((error) => Promise.reject(failure(error)));
+    answered(socketOf(connection), timeoutMs, answer, backend).catch((error) => Promise.reject(failure(error)));
   const query = async <Result>(sql: string, values?: readonly unknown[]): Promise<Result> =>
     (await awaited(values ? promises.execute(sql, bound(values)) : promises.query(sql)))[0] as Result;
   return {

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type pg from 'pg';
 import { formatSettings } from '../../postgres/client.ts';
-import { answered } from './common.ts';
+import { answered, type Backend } from './silence.ts';
 
 /**
  * Runs each statement in a transaction that makes its own settings. A pooler may give the server's session to another
@@ -11,10 +11,12 @@ export class StatelessSession {
   readonly #client: pg.Client;
   readonly #types: pg.CustomTypesConfig;
   readonly #timeoutMs: number;
+  readonly #backend: Backend;
   #prelude = formatSettings.map((setting) => `SET LOCAL ${setting};`).join(' ');
   #isInTransaction = false;
 
-  constructor(client: pg.Client, types: pg.CustomTypesConfig, timeoutMs: number) {
+  constructor(client: pg.Client, types: pg.CustomTypesConfig, timeoutMs: number, backend: Backend) {
+    this.#backend = backend;
     this.#timeoutMs = timeoutMs;
     this.#client = client;
     this.#types = types;
@@ -22,7 +24,7 @@ export class StatelessSession {
 
   /** Applies the time limit to a call of the client. */
   answered<T>(answer: Promise<T>): Promise<T> {
-    return answered(this.#client.connection.stream as Socket, this.#timeoutMs, answer);
+    return answered(this.#client.connection.stream as Socket, this.#timeoutMs, answer, this.#backend);
   }
 
   /** Adds a statement to the start of all later transactions. */

@@ -1,6 +1,7 @@
+import { randomUUID } from 'node:crypto';
 import type pg from 'pg';
 import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts';
-import { connect, isTransient, type Login } from '../../postgres/client.ts';
+import { connect, findsRow, isAtWork, isTransient, type Login } from '../../postgres/client.ts';
 import { readDefaults } from '../../postgres/defaults.ts';
 import { mapArrayText, parseBytes, parseMoney } from '../../postgres/text.ts';
 import {
@@ -18,7 +19,7 @@ import { constraintsOf } from './postgresql-constraints.ts';
 import { StatelessSession } from './postgresql-session.ts';
 import { columnsSql, oids, resultColumn, tableColumn, typeName } from './postgresql-types.ts';
 
-/** Marks the sessions that write nothing, so that polling need not wait for their transactions. */
+/** Begins the names of the sessions that write nothing, so that polling need not wait for their transactions. */
 export const readerName = 'naru-connect-reader';
 
 const dialect: Dialect = {
@@ -106,12 +107,16 @@ export async function openPostgresql(
   const parsers = new Map<number, (text: string) => unknown>([[oids.bytes, parseBytes]]);
   const getTypeParser = (oid: number) => parsers.get(oid) ?? String;
   const client = await connect(login, signal, isReader ? { application_name: readerName } : {}, []);
-  const session = new StatelessSession(client, { getTypeParser } as pg.CustomTypesConfig, timeoutMs);
+  // Behind a pooler, each transaction can have another backend, so it is recognized by a name.
+  const name = `${isReader ? readerName : 'naru-connect'} ${randomUUID()}`;
+  const own = 'FROM pg_stat_activity WHERE application_name = $1';
+  const session = new StatelessSession(client, { getTypeParser } as pg.CustomTypesConfig, timeoutMs, {
+    isWorking: () => findsRow(login, signal, `SELECT ${own} AND ${isAtWork}`, name),
+    end: () => findsRow(login, signal, `SELECT pg_terminate_backend(pid) ${own}`, name),
+  });
+  session.beginWith(`SET LOCAL application_name = '${name}'`);
   const query = (text: string, values?: readonly unknown[]) => session.query(text, values).catch(fail);
   const { moneyScale, timeZone } = await session.answered(readDefaults(client)).catch(fail);
-  // The server would continue a statement that has been given up, beside each of its repetitions.
-  if (timeoutMs > 0 && (await query("SELECT current_setting('statement_timeout')")).rows[0]?.[0] === '0')
-    session.beginWith(`SET LOCAL statement_timeout = ${Math.min(2 * timeoutMs, 2 ** 31 - 1)}`);
   // The locale of the session has two decimal places.
   if (moneyScale !== 2) {
     session.beginWith('SET LOCAL lc_monetary TO DEFAULT');

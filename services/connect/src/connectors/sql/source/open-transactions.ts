@@ -72,7 +72,7 @@ async function ofPostgresql({ select }: Database, polled: Polled): Promise<Listi
       OR ${sequences.length === 0} AND relation IN (SELECT seqrelid FROM pg_sequence))`;
   const ofTime = `CASE WHEN l.pid IS NULL THEN database = (SELECT oid FROM pg_database WHERE datname = current_database())
     ELSE datname = current_database() AND usesysid IS NOT NULL
-      AND application_name NOT IN ('${readerName}', 'pg_dump') END`;
+      AND split_part(application_name, ' ', 1) NOT IN ('${readerName}', 'pg_dump') END`;
   const rows = await select(`SELECT DISTINCT virtualtransaction, l.pid, floor(extract(epoch FROM xact_start))
     FROM pg_locks l LEFT JOIN pg_stat_activity USING (pid)
     WHERE mode <> 'SIReadLock' AND l.pid IS DISTINCT FROM pg_backend_pid()
