@@ -197,3 +197,17 @@ it.for([
   await stage.until(async () => (await summary(name, 2)).endsWith('c2'));
   expect(task.statuses.map(({ trace }) => trace).join()).toContain('has not answered for 2000 ms');
 });
+
+it('waits for a query of the catalog on which the server is still working', async () => {
+  await create('patient');
+  const holder = await stage.database.connect();
+  onTestFinished(() => holder.end());
+  // LOCK would extend to the tables of the view, which every login reads.
+  await holder.query('BEGIN; ALTER VIEW pg_replication_slots OWNER TO naru');
+  const task = await capture('patient', { 'database.query.timeout.ms': '2000' });
+  const hasWaited = `SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query_start < now() - '3s'::interval`;
+  await stage.until(async () => (await query(hasWaited)).length > 0);
+  await holder.query('COMMIT');
+  await events('patient', 1);
+  expect(task.statuses.map(({ trace }) => trace).join()).not.toContain('has not answered');
+});

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type pg from 'pg';
 import type { SourceContext } from '../../api/connector.ts';
 import { RetriableError } from '../../api/errors.ts';
-import { connect, isRefusal } from './client.ts';
+import { connect, findsRow, isAtWork, isRefusal } from './client.ts';
 import { type Config, loginOf } from './settings.ts';
 
 /** Without `row_security`, a policy that hides rows is an error. A missing publication is only a warning. */
@@ -13,8 +13,7 @@ const noTimeouts = `SELECT set_config(name, '0', false) FROM pg_settings WHERE n
   ('statement_timeout', 'lock_timeout', 'transaction_timeout', 'idle_in_transaction_session_timeout')`;
 const backendId = "concat(pid, ' ', extract(epoch FROM backend_start))";
 const ownBackend = `SELECT ${backendId} AS id FROM pg_stat_activity WHERE pid = pg_backend_pid()`;
-const isWorking = `SELECT FROM pg_stat_activity WHERE ${backendId} = $1
-  AND coalesce(wait_event_type, '') NOT IN ('Client', 'Activity')`;
+const isWorking = `SELECT FROM pg_stat_activity WHERE ${backendId} = $1 AND ${isAtWork}`;
 const terminate = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE ${backendId} = ANY ($1)`;
 const checksPerDeadline = 8;
 
@@ -71,15 +70,22 @@ export class Sessions {
       const isWaiting = !(client as { readyForQuery?: boolean }).readyForQuery && !socket.isPaused();
       silences = isWaiting && socket.bytesRead === bytes ? silences + 1 : 0;
       bytes = socket.bytesRead;
-      const id = client === this.#catalog ? undefined : this.#backends.get(client);
       // The last check leaves time for an answer that the server has just finished.
-      if (id && silences === checksPerDeadline - 1)
-        if ((await this.withCatalog((catalog) => catalog.query(isWorking, [id]))).rowCount === 1) silences = 0;
+      if (silences === checksPerDeadline - 1 && (await this.#isWorking(client))) silences = 0;
       if (silences < checksPerDeadline) continue;
       abandoned.set(connector, [...this.#backends.values()]);
       throw new RetriableError(
         `PostgreSQL has not answered for ${deadlineMs} ms: check the network, or raise database.query.timeout.ms`,
       );
     }
+  }
+
+  /** The catalog's session answers for the others, and a new one for it. */
+  async #isWorking(client: pg.Client): Promise<boolean> {
+    const { config, signal } = this.#context;
+    const id = this.#backends.get(client);
+    if (id === undefined) return false;
+    if (client === this.#catalog) return findsRow(loginOf(config), signal, isWorking, id).catch(() => false);
+    return (await this.withCatalog((catalog) => catalog.query(isWorking, [id]))).rowCount === 1;
   }
 }

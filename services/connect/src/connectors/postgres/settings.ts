@@ -51,7 +51,7 @@ export const settings = {
     type: 'int',
     default: 60_000,
     min: 1_000,
-    doc: 'How long the server may be silent before the task reconnects. A snapshot or the stream waits on while the server works for it.',
+    doc: 'How long the server may be silent before the task reconnects. A session waits on while the server works for it.',
   },
   'topic.prefix': {
     type: 'string',
