@@ -159,6 +159,32 @@ describe('after a transient failure', () => {
     expect([await offsets(), task.status()]).toEqual([[10], { state: 'RUNNING' }]);
   });
 
+  it.each([3, 4, 9])('of flush, a sink that skips known offsets loses nothing in %i failures', async (failures) => {
+    const written: unknown[] = [];
+    let left = failures;
+    const start = (): SinkTask => {
+      const buffer: unknown[] = [];
+      let last = -1n;
+      return {
+        put(records) {
+          for (const { origin, value } of records) {
+            if (origin.offset <= last) continue;
+            last = origin.offset;
+            buffer.push(value);
+          }
+        },
+        flush() {
+          const taken = buffer.splice(0);
+          if (taken.length > 0 && left-- > 0) throw new RetriableError('busy');
+          written.push(...taken);
+        },
+      };
+    };
+    const { sim, offsets } = await simulateSink(10, start);
+    await sim.runFor(130_000);
+    expect([written, await offsets()]).toEqual([numbers(10), [10]]);
+  });
+
   it.each(['put', 'idle'])('of %s, a sink that has emptied its buffer loses nothing', async (method) => {
     const written: unknown[] = [];
     let writes = 0;

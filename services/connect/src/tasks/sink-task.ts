@@ -30,8 +30,8 @@ const searchSteps = 500;
 const [untimedBytesMax, recordCostBytes] = [8_192, 128];
 
 /**
- * Whether a sink is replaced after this many consecutive failures. It is not replaced every time, because the first
- * `flush` of each new sink may fail.
+ * Whether a sink that ignores offsets is replaced after this many consecutive failures. It is not replaced every time,
+ * because the first `flush` of each new sink may fail.
  */
 const isReplacedAfter = (failures: number): boolean => failures < 4 || failures % 8 === 0;
 
@@ -65,6 +65,8 @@ class SinkRun {
   #isInDoubt = false;
   /** The number of such failures since the sink has last advanced or caught up. */
   #failures = 0;
+  /** Whether this instance of the sink has used an offset after such a failure. It may skip those that it knows. */
+  #knowsOffsets = false;
   /** Until then, each `put` is flushed. A sink whose `put` often fails would otherwise repeat a whole interval. */
   #carefulUntilMs = 0;
   /** Whether a poll has come up empty since the last commit. */
@@ -116,6 +118,7 @@ class SinkRun {
       applyPause: () => this.#reader.applyPause(),
     });
     this.#taskLife = new AbortController();
+    this.#knowsOffsets = false;
     const signal = AbortSignal.any([this.#scope.lifetime.aborted, this.#taskLife.signal]);
     setMaxListeners(0, signal);
     const context: KeyedContext<SinkPlan['config']> = {
@@ -243,6 +246,7 @@ class SinkRun {
     if (lifetime.isClosing) throw interrupted;
     if (this.#keyed) return this.#keyed.write(call.records, ends);
     if (call.records.length === 0) return true;
+    if (this.#failures > 0) call.watchOffsets(() => (this.#knowsOffsets = true));
     const watch = (): void => call.watch(() => this.#consumer.noteActive());
     const timer = environment.runtime.timers.after(this.#pace.intervalMs / 4, watch);
     try {
@@ -382,7 +386,7 @@ class SinkRun {
    */
   async #redeliver(): Promise<void> {
     const { plan, log, context } = this.#scope;
-    const isReplaced = isReplacedAfter(this.#failures);
+    const isReplaced = this.#knowsOffsets || isReplacedAfter(this.#failures);
     if (!isReplaced) await this.#retrying(() => this.#resultOf(this.#task.flush?.(), 'flush'));
     if (Number.isInteger(Math.log2(this.#failures || 1)))
       log.warn({}, 'delivering the records since the last flush again, because the sink does not declare keepsRecords');
