@@ -157,10 +157,10 @@ class Schedule implements Surroundings {
     await steps[name]();
   }
 
-  #write(generation = this.#site.generation, isFleeting = false, lengthMin = 0): void {
+  #write(generation = this.#site.generation, isFleeting = false): void {
     const first = this.#written.length;
     const isLate = generation < this.#site.generation;
-    const padding = 'x'.repeat(Math.max(lengthMin, this.#pick(0, 30, 30, 1_500)));
+    const padding = 'x'.repeat(this.#pick(0, 30, 30, 1_500));
     const lines = Array.from({ length: this.#pick(1, 3, 10, 100) }, (_, index) => `${first + index},${padding}\n`);
     for (const _ of lines) this.#written.push({ generation, isLate, isFleeting, arrivals: 0, uncommitted: 0 });
     this.#site.write(lines.join(''), generation);
@@ -187,8 +187,8 @@ class Schedule implements Surroundings {
   }
 
   async #rotate(): Promise<void> {
-    // This logger leaves only a file that is full.
-    if (this.#layout.logger === 'winston') this.#write(this.#site.generation, false, 1_500);
+    // This logger leaves no empty file.
+    if (this.#layout.logger === 'winston') this.#write();
     const manner = this.#task ? this.#pick('alone', 'alone', 'during polls', 'slowly') : 'alone';
     const isSlow = manner === 'slowly' && this.#layout.method === 'copytruncate' && this.#layout.compression === 'none';
     this.#transcript.push(`rotate ${isSlow || manner === 'during polls' ? manner : 'alone'}`);

@@ -24,6 +24,16 @@ export const fileGaps = {
       "Rotate the file instead of truncating it. If copies leave the log's directory, set 'rotate.directory'.",
     ),
   },
+  doubtful: {
+    id: 'doubtful-file',
+    message: 'the log has not changed since a numbered file was begun, which may continue it but is not read',
+    steps: manual("Set 'rotate.file.pattern' to a regular expression for the names of such files, or to 'none'."),
+  },
+  foreign: {
+    id: 'foreign-file',
+    message: 'lines of another log were sent, because its file seemed to continue this one',
+    steps: manual("Discard their records, and set 'rotate.file.pattern' to 'none'."),
+  },
   unreadable: {
     id: 'unreadable-file',
     message: 'a file that cannot be read is skipped because of errors.tolerance=all',

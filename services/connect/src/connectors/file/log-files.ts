@@ -48,9 +48,9 @@ export class LogFiles {
     this.#path = resolve(path);
     this.current = this.#path;
     this.#context = context;
-    const { 'rotate.file.pattern': pattern, 'rotate.wait.ms': waitMs } = context.config;
+    const pattern = context.config['rotate.file.pattern'];
     this.#pattern = pattern ? javaPattern(pattern).whole : undefined;
-    this.series = new Series(context.clock, pattern ? undefined : waitMs);
+    this.series = new Series(context);
     this.#isNew = !('log' in from);
     const log = { ...newEntry(this.#path, undefined), offset: from as FileOffset };
     this.ledger = this.#isNew ? { sinceMs: 0, rotated: [], log } : (from as Ledger);
@@ -139,12 +139,14 @@ export class LogFiles {
     if (listing.log !== undefined && listing.log.path !== path) return listing;
     const first = ledger.rotated.find((entry) => listing.log && hasIdentityOf(entry, listing.log.stats));
     if (first && isNumbered(ledger.log) && !this.#pattern && isRefuted(path, filesOf(listing))) {
-      this.#context.log.warn({ file: ledger.log.path }, 'the file is another log, and is not read any further');
+      const { path: other, offset } = ledger.log;
+      if (offset?.position)
+        this.#context.warnings?.reportGap({ ...fileGaps.foreign, place: `${other}, up to byte ${offset.position}` });
       await close(ledger.log);
       [ledger.log, ledger.rotated] = [first, ledger.rotated.filter((entry) => entry !== first)];
       listing = await this.#listAround(this.#path);
     }
-    const series = this.series.of(path, filesOf(listing));
+    const series = await this.series.of(path, filesOf(listing));
     for (const file of series) if (file.isDoubtful) this.#found.add(file.path);
     // In a tick of the file system's clock, a logger can fill one file and begin the next.
     const newest = series

@@ -49,7 +49,10 @@ async function run(...changes: (number | (() => void))[]): Promise<unknown[]> {
       },
     },
     offsets: { get: () => offset },
-    warnings: { reportGap: ({ id, place }: Gap) => gaps.push(`${id} ${place.replace(`${directory}/`, '')}`) },
+    warnings: {
+      reportGap: ({ id, place }: Gap) => gaps.push(`${id} ${place.replace(`${directory}/`, '')}`),
+      clearGap: (id: string) => (gaps = gaps.filter((gap) => !gap.startsWith(id))),
+    },
     clock: { wallMs: Date.now, monotonicMs: () => nowMs, sleep },
     log: { info() {}, warn() {} },
     requestCommit() {},
@@ -334,28 +337,63 @@ describe('a numbered file beside the log', () => {
     expect([await run(), gaps]).toEqual([['two', 'three'], [expect.stringContaining('missing-file')]]);
   });
 
-  it('is left again if the log was only quiet', async () => {
-    await write('app.log', `${full}\n`);
-    await write('app1.log', 'other\n');
-    expect(await run(6_000, 6_000)).toEqual([full, 'other']);
-    await delay(1_100);
-    append('app.log', 'one\n');
-    append('app1.log', 'other\n');
-    expect([await run(6_000), await run(6_000)]).toEqual([['one'], []]);
+  it.each(['', full])('is read if it was begun at once and has similar lines (%#)', async (padding) => {
+    await write('app.log', `info: one\nwarn: two${padding}\n`);
+    await write('app1.log', '');
+    const next = () => append('app1.log', 'info: three\n');
+    expect(await run(6_000, next, 6_000, 300_000)).toEqual(['info: one', `warn: two${padding}`, 'info: three']);
+    expect(gaps).toEqual([]);
   });
 
-  it.each([
-    ['app\\d+\\.log', ['two']],
-    ['none', []],
-  ])('stops the task if it is begun long after the last line, until the pattern is %s', async (pattern, expected) => {
-    await write('app.log', `${full}\n`);
+  it('is left again if the log was only quiet, and the status names the lines that were sent', async () => {
+    await write('app.log', 'info: one\n');
+    await write('app1.log', 'info: other\n');
+    expect(await run(6_000, 6_000)).toEqual(['info: one', 'info: other']);
+    await delay(1_100);
+    append('app.log', 'two\n');
+    append('app1.log', 'other\n');
+    expect([await run(6_000), await run(6_000)]).toEqual([['two'], []]);
+    expect(gaps).toEqual([expect.stringMatching(/^foreign-file app1.log, up to byte 12$/)]);
+  });
+
+  it('is another log if it was begun later and has other lines', async () => {
+    await write('app.log', `info: ${full}\n`);
     await run();
     await delay(1_100);
-    append('app1.log', 'two\n');
-    await expect(run(6_000, 300_000)).rejects.toThrow(/app1.log may have lines .*'rotate.file.pattern'/);
-    expect(values).toEqual([]);
-    settings = { 'rotate.file.pattern': pattern };
-    expect(await run(6_000, 300_000)).toEqual(expected);
+    append('app1.log', 'GET /\n');
+    expect([await run(6_000, 300_000, 300_000), gaps]).toEqual([[], []]);
+  });
+
+  describe.each([
+    ['was begun at once but has other lines', 0, 'GET /'],
+    ['has similar lines but was begun later', 1_100, 'info: two'],
+  ])('that %s', (_, delayMs, line) => {
+    beforeEach(async () => {
+      await write('app.log', `info: ${full}\n`);
+      await delay(delayMs);
+      await write('app1.log', `${line}\n`);
+      expect(await run(6_000, 6_000, 300_000)).toEqual([`info: ${full}`]);
+      expect(new Set(gaps)).toEqual(new Set(['doubtful-file app1.log']));
+    });
+
+    it.each([
+      ['app\\d+\\.log', [line]],
+      ['none', []],
+    ])('is named in the status until the pattern is %s', async (pattern, expected) => {
+      settings = { 'rotate.file.pattern': pattern };
+      expect([await run(6_000, 300_000), gaps]).toEqual([expected, []]);
+    });
+
+    it('is named in the status until the log is written again', async () => {
+      await delay(1_100);
+      expect([await run(() => append('app.log', 'three\n'), 6_000, 300_000), gaps]).toEqual([['three'], []]);
+    });
+
+    it('is read once it is as full as the log, and has a successor', async () => {
+      await write('app1.log', `${full}\n`);
+      await write('app2.log', 'last\n');
+      expect([await run(6_000, 6_000), gaps]).toEqual([[line, full, 'last'], []]);
+    });
   });
 });
 

@@ -85,7 +85,7 @@ export async function checkSimilar(log: string, rotated: RotatedFile, files: rea
   }
 }
 
-export function doubtAbout(path: string, reason: string): ConnectError {
+function doubtAbout(path: string, reason: string): ConnectError {
   return new ConnectError(
     `${path} may have lines of the log, because ${reason}: set 'rotate.file.pattern' to a regular expression for ` +
       "the names of such files to read them, or to 'none' to leave them out",

@@ -1,74 +1,101 @@
 // Some loggers leave a full `app.log` in place, and continue in `app1.log` and `app2.log`. Other programs give such
 // names to unrelated logs.
 import { basename, dirname, join, parse } from 'node:path';
-import type { TaskClock } from '../../api/connector.ts';
-import { type FileStats, versionOf } from './file-stats.ts';
+import { fileGaps } from './file-gaps.ts';
+import { type FileStats, unlessAbsent, versionOf } from './file-stats.ts';
+import type { LogContext } from './log-files.ts';
 import { fileAt, type RotatedFile } from './rotated-files.ts';
 import { numberInSeries, uncompressed } from './rotated-names.ts';
-import { doubtAbout } from './search.ts';
+import { TextFile } from './text-file.ts';
 
 /** A logger creates the next file as soon as one is full. */
 const handoverMs = 1_000;
-const fullBytesMin = 1_000;
 /** A log that is written again within this time has not been left. */
 const quietMs = 5_000;
 
-/** Decides whether the numbered files beside a log continue it. */
+/**
+ * Decides whether the numbered files beside a log continue it. A file that was begun after the last line of the one
+ * before it does so if two of three signs agree: it was begun at once, its lines are similar, and several full files
+ * have similar sizes. A single sign leaves a doubt, which the status shows.
+ */
 export class Series {
   /** Whether the directory must be listed even though the followed file does not change. */
   isWatched = false;
-  readonly #clock: TaskClock;
-  /** After this time, a doubt stops the task. Undefined if the user has named the rotated files. */
-  readonly #patienceMs: number | undefined;
+  readonly #context: LogContext;
   #quiet = { version: '', sinceMs: 0 };
 
-  constructor(clock: TaskClock, patienceMs: number | undefined) {
-    this.#clock = clock;
-    this.#patienceMs = patienceMs;
+  constructor(context: LogContext) {
+    this.#context = context;
   }
 
   /** A cheap test for an idle task. */
   async mayBegin(log: string, stats: FileStats | undefined): Promise<boolean> {
-    if (this.isWatched || this.#patienceMs === undefined) return this.isWatched;
+    if (this.isWatched || this.#context.config['rotate.file.pattern']) return this.isWatched;
     const { dir, name, ext } = parse(log);
     const next = await fileAt(join(dir, `${name}1${ext}`));
     return next !== undefined && stats !== undefined && mayFollow(stats, next.stats);
   }
 
   /** Returns the log and its numbered files if they belong to it. They do if one of them is certain. */
-  of(log: string, files: readonly RotatedFile[]): RotatedFile[] {
+  async of(log: string, files: readonly RotatedFile[]): Promise<RotatedFile[]> {
+    const { config, warnings } = this.#context;
     const numbered = new Map(files.map((file) => [numberOf(file.path, log), file]));
     numbered.delete(undefined);
     const series = [...numbered.values()];
-    const first = numbered.get(0);
-    this.isWatched = series.some((file) => file !== first && !file.isDoubtful);
-    if (this.isWatched) return series;
-    const next = series.find((file) => file !== first && numberOf(file.path, log) === 1);
-    const isLeft = first?.path !== log || (next !== undefined && mayFollow(first.stats, next.stats));
-    if (!isLeft || this.#patienceMs === undefined) return [];
-    const pairs = series.flatMap((file) => {
-      const after = numbered.get((numberOf(file.path, log) as number) + 1);
-      return after && after.stats.birthtimeMs >= file.stats.mtimeMs ? [[file, after] as const] : [];
+    const [first, next] = [numbered.get(0), numbered.get(1)];
+    const inPlace = first?.path === log ? first : undefined;
+    const isCertain = series.some((file) => file !== first && !file.isDoubtful);
+    const isLeft = inPlace === undefined || (next !== undefined && mayFollow(inPlace.stats, next.stats));
+    const isOpen = isLeft && !isCertain && !config['rotate.file.pattern'];
+    const signs = isOpen ? await this.#signsOf(numbered, inPlace !== undefined) : [];
+    const handovers = signs.filter((count) => count > 1).length;
+    const idleMs = inPlace ? this.#idleMsOf(inPlace.stats) : Infinity;
+    const isContinued = isCertain || handovers > 1 || (handovers > 0 && idleMs >= quietMs);
+    this.isWatched = isCertain || signs.some(Boolean);
+    if (next && (isContinued || !isOpen)) warnings?.clearGap(fileGaps.doubtful.id);
+    else if (inPlace && next?.stats.size && this.isWatched && idleMs >= Math.max(quietMs, config['rotate.wait.ms']))
+      warnings?.reportGap({ ...fileGaps.doubtful, place: next.path });
+    return isContinued ? series : [];
+  }
+
+  /** Counts the signs of each file that may follow the one before it. */
+  async #signsOf(numbered: ReadonlyMap<number | undefined, RotatedFile>, hasLog: boolean): Promise<number[]> {
+    const pairs = [...numbered].flatMap(([number, file]) => {
+      const after = numbered.get((number as number) + 1);
+      if (after === undefined) return [];
+      const isInTurn = after.stats.birthtimeMs >= file.stats.mtimeMs;
+      return isInTurn || mayFollow(file.stats, after.stats) ? { file, after, isInTurn } : [];
     });
-    const handovers = pairs.filter(([{ stats, format }, after]) => {
-      const isFull = stats.size >= fullBytesMin || format !== 'plain';
-      return isFull && after.stats.birthtimeMs - stats.mtimeMs <= handoverMs;
-    });
-    const sizes = pairs.map(([{ stats }]) => stats.size);
-    const isRegular = pairs.length > 1 && Math.max(...sizes) < 2 * Math.min(...sizes);
-    const isDoubted = first?.path === log && first.stats.size >= fullBytesMin && Boolean(next?.stats.size);
-    this.isWatched = handovers.length > 0 || isRegular || isDoubted;
-    const idleMs = first?.path === log ? this.#idleMsOf(first.stats) : Infinity;
-    if (handovers.length > 1 || ((handovers.length > 0 || isRegular) && idleMs >= quietMs)) return series;
-    if (isDoubted && idleMs >= Math.max(quietMs, this.#patienceMs))
-      throw doubtAbout(next?.path as string, `${log} has not changed since this file was begun`);
-    return [];
+    const sizes = pairs.flatMap(({ file, isInTurn }) => (isInTurn ? file.stats.size : []));
+    const isRegular = sizes.length > 1 && Math.max(...sizes) < 2 * Math.min(...sizes);
+    const counts: number[] = [];
+    for (const { file, after, isInTurn } of pairs) {
+      const isPrompt = after.stats.birthtimeMs - file.stats.mtimeMs <= handoverMs;
+      // If there are no lines to compare, it counts that the logger has compressed or deleted what it has left.
+      const isPacked = file.format !== 'plain' || after.format !== 'plain';
+      const isAlike = isPacked || (after.stats.size === 0 ? !hasLog : await this.#areAlike(file, after));
+      counts.push([isInTurn && isPrompt, isAlike, isInTurn && isRegular].filter(Boolean).length);
+    }
+    return counts;
+  }
+
+  async #areAlike(file: RotatedFile, after: RotatedFile): Promise<boolean> {
+    const [own, others] = [await this.#openingsOf(file), await this.#openingsOf(after)];
+    return own.some((one) => others.some((other) => one.startsWith(other) || other.startsWith(one)));
+  }
+
+  /** Returns how the first lines begin, up to four letters and with equal numbers, as in `[0:0:0] INFO`. */
+  async #openingsOf({ path }: RotatedFile): Promise<string[]> {
+    const file = await TextFile.open(path, this.#context.config).catch(unlessAbsent);
+    const head = (await file?.head().finally(() => file.close())) ?? '';
+    return [...new Set(`${head}`.replace(/\d+/g, '0').match(/^(?=.)[^\p{L}\r\n]*\p{L}{0,4}/gmu))];
   }
 
   #idleMsOf(stats: FileStats): number {
-    const nowMs = this.#clock.monotonicMs();
+    const { clock } = this.#context;
+    const nowMs = clock.monotonicMs();
     if (this.#quiet.version !== versionOf(stats)) this.#quiet = { version: versionOf(stats), sinceMs: nowMs };
-    return Math.max(nowMs - this.#quiet.sinceMs, this.#clock.wallMs() - stats.mtimeMs);
+    return Math.max(nowMs - this.#quiet.sinceMs, clock.wallMs() - stats.mtimeMs);
   }
 }
 
