@@ -7,10 +7,12 @@ type Columns = ReadonlyMap<string, string>;
 
 /** The type of this column says how the numbers of a consumed topic get their types. No field has such a path. */
 const ruleColumn = '\0numbers';
+/** The type of a struct without fields, which Parquet stores as text. */
+export const emptyStruct = 'empty struct';
 /** Another task may still be reading one of so many earlier versions. */
 const versionsKept = 20;
 
-/** Sorts after the files of 0.9, which have hexadecimal names, and a part of the entries each. */
+/** Release 0.9 spread the entries over files with hexadecimal names. These are read until a first version exists. */
 const nameOf = (version: number): string => `v${String(version).padStart(16, '0')}.json`;
 
 /**
@@ -50,8 +52,7 @@ export class ColumnTypes {
 
   /** Returns the names of the fields of a struct. */
   fieldsOf(topic: string, path: string): string[] {
-    const below = this.#entries.filter((one) => one[0] === topic && one[1].startsWith(`${path}.`));
-    return below.map((one) => one[1].slice(path.length + 1)).filter((name) => !/\.|\[\]$/.test(name));
+    return this.#below(topic, path).filter((name) => !/\.|\[\]$/.test(name));
   }
 
   has(origin: string, topic: string, columns: Columns): boolean {
@@ -72,6 +73,13 @@ export class ColumnTypes {
     await this.#load();
     const isKept = ([own, path]: Entry): boolean => own !== topic || path === ruleColumn;
     while (!this.#entries.every(isKept)) await this.#replace(this.#entries.filter(isKept));
+  }
+
+  /** Returns the paths inside of a struct, relative to it. */
+  #below(topic: string, path: string): string[] {
+    const prefix = path && `${path}.`;
+    const paths = this.#entries.filter(([own, one]) => own === topic && one.startsWith(prefix)).map(([, one]) => one);
+    return paths.filter((one) => one !== path && one !== ruleColumn).map((one) => one.slice(prefix.length));
   }
 
   #missing(origin: string, topic: string, columns: Columns): Entry[] {
@@ -96,8 +104,11 @@ export class ColumnTypes {
     this.version = latest ? Number.parseInt(latest.slice(1), 10) : 0;
     this.#entries = read.flat();
     this.#types = new Map();
-    for (const [topic, path, type] of this.#entries)
+    for (const [topic, path, stored] of this.#entries) {
+      // Release 0.9 stored one type for all structs.
+      const type = stored === 'struct' && this.#below(topic, path).length === 0 ? emptyStruct : stored;
       this.#types.set(`${topic}\0${path}`, [...new Set([...this.of(topic, path), type])]);
+    }
   }
 
   async #read(path: string): Promise<Entry[]> {

@@ -42,7 +42,12 @@ export function isReadable(config: RollingConfig): boolean {
 export async function loadFormat(config: RollingConfig, isGzipped: boolean, columns?: ColumnTypes): Promise<Format> {
   const name = shortName(config['format.class']);
   const onLoss = lossHandler(config['lossy.conversions']);
-  const schemas = new Schemas({ columns, onLoss, doubleFields: config['double.fields'] });
+  const schemas = new Schemas({
+    columns,
+    onLoss,
+    hasEmptyStructs: name === 'avro',
+    doubleFields: config['double.fields'],
+  });
   if (name === 'avro') return withSchemas(await (await import('./avro.ts')).avroFiles(config['avro.codec']), schemas);
   if (name === 'parquet')
     return withSchemas(await (await import('./parquet.ts')).parquetFiles(config['parquet.codec'], onLoss), schemas);

@@ -283,6 +283,12 @@ describe('formats', () => {
       ['BYTE_ARRAY', expect.stringContaining('has the type string in earlier files')],
     ],
     [['{"a":[{"p":1}]}', '{"a":[]}', '{"a":null}', '{"a":[{}]}'], ['INT64,INT64,INT64,INT64']],
+    [['{"p":1}', '{}'], ['INT64,INT64']],
+    [['{"a":{}}', '{"a":null}', '{"a":{}}'], ['BYTE_ARRAY,BYTE_ARRAY,BYTE_ARRAY']],
+    ...['{"a":%}', '{"a":[%]}', '%'].map((text) => [
+      ['{}', '{"p":1}'].map((object) => text.replace('%', object)),
+      ['BYTE_ARRAY', expect.stringContaining('has the type empty struct in earlier files, and would get struct')],
+    ]),
   ])('gives the columns of %j their types across restarts', async ([texts, expected]) => {
     expect(await typesOf(texts as string[])).toEqual(expected);
   });
@@ -307,6 +313,20 @@ describe('formats', () => {
     expect(await typesOf(['{"p":0.5}'], {}, files)).toEqual(['DOUBLE']);
   });
 
+  it('knows that a struct of 0.9 without fields is text in Parquet', async () => {
+    const files = new Files([['topics/_commits/c/=columns/0a.json', Buffer.from('[["t","a","struct"]]')]]);
+    const types = await typesOf(['{"a":{}}', '{"a":{"p":1}}'], {}, files);
+    expect(types).toEqual(['BYTE_ARRAY', expect.stringContaining('empty struct')]);
+  });
+
+  it('adds fields to an empty object in Avro', async () => {
+    const files = new Files();
+    const { task, refused } = await start(files.store(), { 'format.class': 'Avro', 'flush.size': 1 });
+    for (const [i, a] of [{}, { p: 1 }, {}].entries()) await task.put([recordOf({ a }, i)]).then(() => task.flush());
+    const rows = await Promise.all(Object.values(files.below()).map(avroRows));
+    expect([rows.flat(), refused]).toEqual([[{ a: {} }, { a: { p: 1 } }, { a: { p: null } }], []]);
+  });
+
   it.for(['Avro', 'Parquet'])('lets later records decide the types of a %s file that is still open', async (format) => {
     const files = new Files();
     const { task, refused } = await start(files.store(), { 'format.class': format, 'flush.size': 3 });
@@ -322,14 +342,19 @@ describe('formats', () => {
       [19.49, 20],
     ],
     [[20, 19.49], [20n]],
-  ])('gives the numbers %j of two tasks one type', async ([numbers, expected]) => {
+    [
+      [{ q: 1 }, {}],
+      [{ q: 1n }, { q: null }],
+    ],
+    [[{}, { q: 1 }], ['{}']],
+  ])('gives the values %j of two tasks one type', async ([values, expected]) => {
     const files = new Files();
     const tasks = await Array.fromAsync([0, 1], () =>
       start(files.store(), { 'format.class': 'Parquet', 'flush.size': 1 }),
     );
     for (const [i, { task }] of tasks.entries()) {
       await task.open([{ topic: 't', partition: i }]);
-      await task.put([{ ...recordOf({ p: numbers![i] }, 0), origin: { topic: 't', partition: i, offset: 0n } }]);
+      await task.put([{ ...recordOf({ p: values![i] }, 0), origin: { topic: 't', partition: i, offset: 0n } }]);
     }
     await Promise.all(tasks.map(({ task }) => task.flush()));
     const rows = (await Promise.all(Object.values(files.below()).map(parquetRows))).flat();

@@ -10,7 +10,7 @@ import { pathOf } from '../../data/physical.ts';
 import type { Schema } from '../../data/schema.ts';
 import { typeOf } from '../../data/types.ts';
 import { bySchema } from '../../data/values.ts';
-import type { ColumnTypes } from './column-types.ts';
+import { type ColumnTypes, emptyStruct } from './column-types.ts';
 
 /** Records share this object, whose schema later records may widen. They thus fit into one file. */
 export interface SharedSchema {
@@ -22,6 +22,8 @@ export interface SharedSchema {
 export interface SchemaOptions {
   readonly onLoss: LossHandler;
   readonly columns?: ColumnTypes | undefined;
+  /** Whether a struct without fields is a struct in the files, to which later ones can add fields. */
+  readonly hasEmptyStructs?: boolean;
   readonly doubleFields?: readonly string[] | undefined;
 }
 
@@ -34,7 +36,8 @@ export const columnsOf: (schema: Schema) => ReadonlyMap<string, string> = bySche
   const visit = (schema: Schema, path: string): void => {
     const { kind, unit } = typeOf(schema);
     const detail = kind === 'decimal' ? schema.parameters?.scale : kind === 'date' ? undefined : unit;
-    if (path !== '' || kind !== 'struct') columns.set(path, detail === undefined ? kind : `${kind}(${detail})`);
+    if (kind === 'struct' && !schema.fields?.length) columns.set(path, emptyStruct);
+    else if (path !== '' || kind !== 'struct') columns.set(path, detail === undefined ? kind : `${kind}(${detail})`);
     if (kind === 'struct') for (const field of schema.fields ?? []) visit(field.schema, pathOf(path, field.name));
     else if (kind === 'array' || kind === 'map') visit((schema.items ?? schema.values) as Schema, `${path}[]`);
   };
@@ -47,7 +50,7 @@ const integersOf: (schema: Schema) => string[] = bySchema((schema) =>
 );
 
 /** Files have text for all of these. */
-const stored = (type: string): string => (/^(?:json|uuid|zonedTime|interval)$/.test(type) ? 'string' : type);
+const textTypes = /^(?:json|uuid|zonedTime|interval)$/;
 
 /** Values from which these types are inferred. */
 const samples = new Map<unknown, unknown>(
@@ -118,8 +121,8 @@ export class Schemas {
     if (scale !== undefined && (given === undetermined || isShorter))
       return inferSchema(new Decimal(1n, Number(scale)));
     let schema = given;
-    if (type === 'struct' && (given === undetermined || given.fields?.length === 0))
-      schema = inferSchema(Object.fromEntries(columns!.fieldsOf(topic, path).map((name) => [name, null])), given);
+    if (given.fields?.length === 0 || (given === undetermined && (type === 'struct' || type === emptyStruct)))
+      schema = inferSchema(Object.fromEntries(columns?.fieldsOf(topic, path).map((name) => [name, null]) ?? []), given);
     else if (given === undetermined && other === undefined) schema = inferSchema(samples.get(type));
     const items = schema.items && this.#completed(schema.items, topic, `${path}[]`);
     if (items && items !== schema.items) return { ...schema, items };
@@ -135,8 +138,12 @@ export class Schemas {
   }
 
   #check(schema: Schema, { topic, valueSchema }: SinkRecord): Schema {
-    const { columns, onLoss } = this.#options;
-    for (const [path, type] of columns ? columnsOf(schema) : []) {
+    const { columns, onLoss, hasEmptyStructs } = this.#options;
+    const stored = (type: string): string =>
+      textTypes.test(type) ? 'string' : type === emptyStruct && hasEmptyStructs ? 'struct' : type;
+    // A value with fields is no column, unless the values of earlier files had none.
+    const root: [string, string][] = columns?.of(topic, '').includes(emptyStruct) ? [['', 'struct']] : [];
+    for (const [path, type] of columns ? new Map([...root, ...columnsOf(schema)]) : []) {
       const earlier = columns?.of(topic, path).find((one) => stored(one) !== stored(type));
       if (earlier === undefined) continue;
       const first = valueSchema === undefined && type === 'double' ? `add ${path} to double.fields, then ` : '';
