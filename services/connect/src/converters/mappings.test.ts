@@ -137,6 +137,29 @@ describe('Protobuf', () => {
     expect((await written('PROTOBUF', data)).text).toMatch(/sint32 coins = 2;.*uint64 big = 9;/s);
   });
 
+  const times = `syntax = "proto3"; import "google/protobuf/timestamp.proto"; import "google/type/timeofday.proto";
+    message M { google.protobuf.Timestamp at = 1; google.type.TimeOfDay clock = 2; }`;
+  const timesWith = (nanos: number, seconds = -1) => ({ at: { seconds, nanos }, clock: { hours: 10, nanos } });
+
+  test.each([
+    [timesWith(123_000_000), {}, { at: new Date(-877), clock: new Date(36_000_123) }],
+    [timesWith(123_456_000), {}, { at: '1969-12-31T23:59:59.123456Z', clock: 36_000_123_456_000 }],
+    [timesWith(1, 253_402_300_799), {}, { at: '9999-12-31T23:59:59.000000001Z', clock: 36_000_000_000_001 }],
+    [timesWith(123_456_000), { 'lossy.conversions': 'allow' }, { at: new Date(-877), clock: new Date(36_000_123) }],
+  ])('reads the times %j with %j', async (given, settings, expected) => {
+    expect((await read('PROTOBUF', times, given, settings)).value).toEqual(expected);
+  });
+
+  test('keeps the finer types of times for the later records of a schema', async () => {
+    const registry = new MemoryRegistry('PROTOBUF', times);
+    const writer = await new Codecs(registry, 'PROTOBUF').writer({ topic: 't', part: 'value' });
+    const converter = registry.converter();
+    const fine = await converter.toConnect('t', writer.write(timesWith(1_000)));
+    const whole = await converter.toConnect('t', writer.write(timesWith(0)));
+    expect(whole.schema).toBe(fine.schema);
+    expect(whole.value).toEqual({ at: '1969-12-31T23:59:59Z', clock: 36e12 });
+  });
+
   test('refuses a uint64 that would become negative', async () => {
     await expect(read('PROTOBUF', schema, { ...native, big: 2n ** 63n })).rejects.toThrow('its sign');
   });

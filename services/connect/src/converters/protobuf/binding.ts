@@ -24,14 +24,21 @@ type Enum = Exclude<NonNullable<Field['resolvedType']>, Message>;
 interface Scope {
   readonly options: ProtobufOptions;
   readonly onLoss: LossHandler;
+  /** Whether times are read with their digits below a millisecond. */
+  readonly isFine: boolean;
   readonly messages: Map<Message, Binding>;
   /** The maps, by the messages of their entries. */
   readonly entries: Map<Message, Binding>;
 }
 
-export function bindProtobuf({ type }: ProtobufFormat, options: ProtobufOptions, onLoss: LossHandler): Binding {
+export function bindProtobuf(
+  { type }: ProtobufFormat,
+  options: ProtobufOptions,
+  onLoss: LossHandler,
+  isFine = false,
+): Binding {
   const unwrapped = options['wrapper.for.raw.primitives'] ? bindWrapper(type, onLoss, '') : undefined;
-  return unwrapped ?? bindMessage(type, { options, onLoss, messages: new Map(), entries: new Map() }, '');
+  return unwrapped ?? bindMessage(type, { options, onLoss, isFine, messages: new Map(), entries: new Map() }, '');
 }
 
 function nameOf({ name, fullName }: { name: string; fullName: string }, { options }: Scope): string {
@@ -145,7 +152,7 @@ function bindType(field: Field, scope: Scope, path: string): Binding {
   if (narrow === wrappedArray) return bindWrappedArray(bindMessage(type, scope, path), path);
   const logical = logicalMessages
     .find(({ message }) => `.${message}` === type.fullName)
-    ?.bind(path, Number(scale), scope.onLoss);
+    ?.bind(path, Number(scale), scope.onLoss, scope.isFine);
   if (logical) return annotated(logical, { parameters: precision ? { [precisionParameter]: precision } : undefined });
   const unwraps = scope.options['wrapper.for.nullables'] || scope.options['wrapper.for.raw.primitives'];
   return (unwraps && bindWrapper(type, scope.onLoss, path, narrow)) || bindMessage(type, scope, path);

@@ -38,5 +38,6 @@ export function protobufMapping(
       return same?.text ?? protobufText(schema, options, { versions, onRenumbered });
     },
     bind: (format, onLoss) => bindProtobuf(format, options, onLoss),
+    bindFiner: (format, onLoss) => bindProtobuf(format, options, onLoss, true),
   };
 }

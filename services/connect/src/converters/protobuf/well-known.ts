@@ -2,9 +2,11 @@
 import type { ProtobufFormat } from '@naru/schema-registry/codecs';
 import { Decimal } from '../../data/decimal.ts';
 import type { LossHandler } from '../../data/loss.ts';
+import { isoText } from '../../data/moment.ts';
 import { dateMsMax, dayMs, decimalOfBytes, scaleOf, towardScale, unscaledBytes } from '../../data/physical.ts';
 import { logicalSchemas, logicalTypes, type Schema, type SchemaType } from '../../data/schema.ts';
-import { isFields, mismatch, placeOf } from '../../data/values.ts';
+import { schemaOf, unitNs } from '../../data/types.ts';
+import { int64, isFields, mismatch, placeOf } from '../../data/values.ts';
 import type { ExactDate } from '../registry/adapt.ts';
 import { type Binding, bindSimple } from '../registry/binding.ts';
 
@@ -35,8 +37,11 @@ interface LogicalMessage {
   readonly name: string;
   readonly message: string;
   readonly file: string;
-  bind(path: string, scale: number, onLoss: LossHandler): Binding;
+  bind(path: string, scale: number, onLoss: LossHandler, isFine: boolean): Binding;
 }
+
+/** The type that holds a time with all its nanoseconds, and their conversion to it. */
+type Finer = readonly [Schema, (ns: bigint) => unknown];
 
 /** `split` and `join` convert between the physical value and the fields of the message. */
 function time<Parts>(
@@ -44,16 +49,20 @@ function time<Parts>(
   message: string,
   split: (time: number, ns: number) => Parts,
   join: (parts: Parts) => number,
+  finer?: Finer,
 ) {
   const limit = dateMsMax / (schema === logicalSchemas.date ? dayMs : 1);
-  const bind: LogicalMessage['bind'] = (path, _, onLoss) => {
+  const bind: LogicalMessage['bind'] = (path, _, onLoss, isFine) => {
     const { read, write } = bindSimple(schema, path);
     return {
-      schema,
+      schema: isFine && finer ? finer[0] : schema,
       read(parts) {
-        if ((parts as { nanos: number }).nanos % 1e6)
-          onLoss(`${placeOf(path)} is shortened to milliseconds: use an integer field`);
-        return read(join(parts as Parts));
+        const whole = read(join(parts as Parts)) as Date;
+        const { nanos = 0 } = parts as { nanos?: number };
+        const rest = nanos - floor(nanos / 1e6) * 1e6;
+        if (isFine && finer) return finer[1](BigInt(whole.getTime()) * unitNs.milliseconds + BigInt(rest));
+        if (rest > 0) onLoss(`${placeOf(path)} is shortened to milliseconds`);
+        return whole;
       },
       // Infinity becomes the last or the first `Date`.
       write: (value) =>
@@ -71,6 +80,8 @@ export const logicalMessages: readonly LogicalMessage[] = [
     'google.protobuf.Timestamp',
     (ms, ns) => ({ seconds: floor(ms / 1000), nanos: (ms - floor(ms / 1000) * 1000) * 1e6 + ns }),
     ({ seconds, nanos }) => Number(seconds) * 1000 + floor(nanos / 1e6),
+    // A count of nanoseconds would end in the year 2262.
+    [schemaOf('zonedTimestamp'), (ns) => `${isoText(ns)}Z`],
   ),
   time(
     logicalSchemas.date,
@@ -92,6 +103,7 @@ export const logicalMessages: readonly LogicalMessage[] = [
       nanos: (ms % 1000) * 1e6 + ns,
     }),
     ({ hours, minutes, seconds, nanos }) => ((hours * 60 + minutes) * 60 + seconds) * 1000 + floor(nanos / 1e6),
+    [schemaOf('nanoTime'), int64],
   ),
   {
     name: logicalTypes.decimal,

@@ -18,7 +18,7 @@ import type { Conversion } from '../../data/physical.ts';
 import type { Schema, SchemaAndValue } from '../../data/schema.ts';
 import { byIdentity, bySchema, problemOf } from '../../data/values.ts';
 import { adapter } from './adapt.ts';
-import { describable, readPart } from './binding.ts';
+import { type Binding, describable, readPart } from './binding.ts';
 import { conformer } from './conform.ts';
 import type { Mapping } from './mapping.ts';
 import { Registrar } from './registrar.ts';
@@ -129,9 +129,25 @@ function decoder<T extends SchemaType>(
 ): Converter['toConnect'] {
   const { read = (reader, bytes) => reader.read(bytes) } = mapping;
   const decoderOf = byIdentity((reader: Reader<T>) => {
-    const binding = mapping.bind(reader.format, onLoss);
-    const schema = describable(binding.schema);
-    return (bytes: Buffer): SchemaAndValue => ({ schema, value: readPart(binding, read(reader, bytes), '') });
+    const decoding = (binding: Binding) => {
+      const schema = describable(binding.schema);
+      return (native: unknown): SchemaAndValue => ({ schema, value: readPart(binding, native, '') });
+    };
+    let decode = decoding(mapping.bind(reader.format, onLoss));
+    let finer: typeof decode | undefined;
+    return (bytes: Buffer): SchemaAndValue => {
+      const native = read(reader, bytes);
+      try {
+        return decode(native);
+      } catch (error) {
+        if (!mapping.bindFiner) throw error;
+        finer ??= decoding(mapping.bindFiner(reader.format, onLoss));
+        const data = finer(native);
+        // Later records keep these types, so that the columns of a target do not alternate.
+        decode = finer;
+        return data;
+      }
+    };
   });
   return (_topic, bytes) =>
     bytes === null

@@ -20,6 +20,8 @@ export interface Mapping<T extends SchemaType> {
   /** Returns the text of a new version, if that depends on the earlier versions. The newest of them is the first. */
   nextText?(schema: Schema, versions: readonly Version<T>[]): string;
   bind(format: Formats[T], onLoss: LossHandler): Binding;
+  /** Returns a binding with finer types, for values that those of `bind` cannot hold. It only reads. */
+  bindFiner?(format: Formats[T], onLoss: LossHandler): Binding;
   /** These replace the encoding of the codec. */
   read?(reader: Reader<T>, bytes: Buffer): unknown;
   write?(writer: Writer<T>, native: unknown): Buffer;
