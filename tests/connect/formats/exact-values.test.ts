@@ -128,9 +128,9 @@ describe.each<[Schema, unknown, string]>([
     expect(String(string)).toBe(`Struct{all=[${text.replaceAll('"', '')}]}`);
   });
 
-  test('stops in a key, unless that may keep its bytes', async () => {
+  test('is readable in a key, unless that may keep its bytes', async () => {
     const strict = await configured('JsonConverter', plain, 'key');
-    expect(() => strict.fromConnect('t', data)).toThrow('key.converter.lossy.conversions=allow');
+    expect(String(await strict.fromConnect('t', data))).toBe(`{"all":[${text}]}`);
     const bytes = await (await configured('JsonConverter', { ...plain, ...allow }, 'key')).fromConnect('t', data);
     const { payload } = JSON.parse(String(await (await configured('JsonConverter')).fromConnect('t', data)));
     expect(JSON.parse(String(bytes))).toEqual(payload);

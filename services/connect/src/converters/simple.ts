@@ -6,7 +6,7 @@ import { DataError } from '../api/errors.ts';
 import { javaText } from '../data/java-text.ts';
 import { converterLosses, lossSetting } from '../data/loss.ts';
 import { shortestFloat, toPhysical } from '../data/physical.ts';
-import { readable, unreadableKey } from '../data/readable.ts';
+import { readable } from '../data/readable.ts';
 import type { Schema, SchemaType } from '../data/schema.ts';
 import { int64 } from '../data/values.ts';
 
@@ -31,16 +31,10 @@ export const StringConverter = converter({
     const { encode, decode, outside } = charsets[name] as Charset;
     const onLoss = converterLosses(mode, part);
     const invalid = `the ${part} is not valid in ${name}: set converter.encoding, use ByteArrayConverter`;
-    const textOf = (value: unknown, schema: Schema | undefined): string => {
-      const exact = mode === 'allow' ? value : readable(value, schema);
-      const text = javaText(exact, schema);
-      if (part === 'key' && exact !== value && text !== javaText(value, schema)) throw unreadableKey();
-      return text;
-    };
     return {
       fromConnect(_topic, { schema, value }) {
         if (value === null || value === undefined) return null;
-        const text = textOf(value, schema);
+        const text = javaText(mode === 'allow' ? value : readable(value, schema), schema);
         if (outside === undefined ? !text.isWellFormed() : text.search(outside) >= 0) onLoss(invalid);
         return encode(outside === undefined ? text : text.replace(outside, '?'));
       },

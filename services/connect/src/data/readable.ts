@@ -1,5 +1,5 @@
 // The physical form of a logical type means nothing without its schema: 21945 is a date, and `B88=` is 19.99.
-import { ConnectError, DataError } from '../api/errors.ts';
+import { DataError } from '../api/errors.ts';
 import { clockText, isoText, parseClock } from './moment.ts';
 import { type Conversion, unscaledBytes } from './physical.ts';
 import type { Schema } from './schema.ts';
@@ -46,15 +46,6 @@ export function orReadable(read: Conversion, schema: Schema, path: string): Conv
     if (ns !== undefined && (typeof ns === 'string' || ns % unitNs[unit] === 0n)) return temporalValue(ns, id);
     throw new DataError(`${placeOf(path)} is not a ${kind} in ${unit}`);
   };
-}
-
-/** The readable form would move a key to another partition, and the physical form would reach a sink as its value. */
-export function unreadableKey(): ConnectError {
-  return new ConnectError(
-    'without its schema, a decimal, date, time or bit string in the key would lose its meaning: ' +
-      'use a key.converter that writes schemas, make the field a string with Cast$Key, ' +
-      'or keep the bytes and partitions of such keys with key.converter.lossy.conversions=allow',
-  );
 }
 
 /** Returns a value that needs no schema: times are ISO 8601 text, decimals are a `Decimal`, and bits are digits. */

@@ -115,6 +115,15 @@ export class Notes {
     return isRaised;
   }
 
+  /** Returns whether the connector has begun with readable keys, as one does that has not written anything yet. */
+  async adoptReadableKeys(hasOffsets: boolean): Promise<boolean> {
+    const entries = await this.#store.read(this.#owner);
+    if (entries.some(({ partition }) => partition.form === 'keys')) return true;
+    if (hasOffsets || entries.some(({ partition }) => 'topic' in partition)) return false;
+    await this.#store.write([this.#entry({ form: 'keys' }, { isReadable: true })]);
+    return true;
+  }
+
   /** Returns the other connectors that have claimed a resource. With `isTaken`, this one replaces them. */
   async otherOwners(resource: string, isTaken: boolean): Promise<string[]> {
     const own = this.#claim(resource);

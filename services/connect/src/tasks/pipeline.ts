@@ -12,6 +12,7 @@ import { keyValues } from '../data/key-values.ts';
 import type { SchemaAndValue } from '../data/schema.ts';
 import type { Part, Plan } from '../plugins/plan.ts';
 import { isUserCode } from '../plugins/user-code.ts';
+import { withEarlierKeys } from './earlier-keys.ts';
 import { copyOfRecord, noHeaders } from './own-copies.ts';
 import { converterGuard, withOwnInput } from './user-converters.ts';
 
@@ -60,7 +61,12 @@ interface TransformStage extends Stage {
 /** The built-in converters whose results can be views of the consumed bytes. */
 const returnsViews = /ByteArray|Protobuf|SimpleHeader/;
 
-export async function createPipeline(plan: Plan, log?: ClientLogger, warnings?: Warnings): Promise<Pipeline> {
+export async function createPipeline(
+  plan: Plan,
+  log?: ClientLogger,
+  warnings?: Warnings,
+  hasEarlierKeys = false,
+): Promise<Pipeline> {
   const { converters, transforms, common } = plan;
   const hasUserSteps = transforms.some(({ name, predicate }) => isUserCode(name) || isUserCode(predicate?.name ?? ''));
   const reachesUser = hasUserSteps || isUserCode(common['connector.class']);
@@ -71,6 +77,8 @@ export async function createPipeline(plan: Plan, log?: ClientLogger, warnings?: 
     const { name, plugin, config, properties } = converters[part];
     const stage = `${part.toUpperCase() as Uppercase<Part>}_CONVERTER` as const;
     const converter = await plugin.create(config, part, properties, log);
+    if (part === 'key' && hasEarlierKeys)
+      return { stage, plugin: name, converter: await withEarlierKeys(converter, plan) };
     if (isUserCode(name)) return { stage, plugin: name, converter: guarded(converter) };
     const isExposed = reachesUser && returnsViews.test(name);
     if (isExposed && mayLend && part !== 'header') return { stage, plugin: name, converter, lendsBytes: true };

@@ -12,6 +12,7 @@ import { Announcer } from '../repairs/announcer.ts';
 import type { StoredRequest } from '../repairs/notes.ts';
 import { SuspensionGuard } from '../repairs/suspension-guard.ts';
 import { interrupted } from './control.ts';
+import { writesReadableKeys } from './earlier-keys.ts';
 import { createPipeline, type Pipeline, StageFailure } from './pipeline.ts';
 import { SourceWriter } from './source-writer.ts';
 import { counter, patientProducer, type TaskScope, transactionalId } from './task.ts';
@@ -29,7 +30,6 @@ export async function runSource(scope: TaskScope<SourcePlan>): Promise<void> {
     settings['exactly.once.source.support'] === 'enabled' ? plan.source['transaction.boundary'] : undefined;
   const ownIntervalMs = boundary === 'interval' ? plan.source['transaction.boundary.interval.ms'] : undefined;
   const intervalMs = ownIntervalMs ?? settings['offset.flush.interval.ms'];
-  const pipeline = await createPipeline(plan, scope.log, scope.context.warnings);
   const producer = client.producer({
     ...patientProducer,
     'client.id': `connector-producer-${spec.connector}-${spec.task}`,
@@ -43,7 +43,10 @@ export async function runSource(scope: TaskScope<SourcePlan>): Promise<void> {
     await producer.initTransactions();
     await host.confirm();
   }
-  const stored = new ConnectorOffsets(spec.connector, await host.readOffsets());
+  const offsets = await host.readOffsets();
+  const stored = new ConnectorOffsets(spec.connector, offsets);
+  const hasEarlierKeys = writesReadableKeys(plan) && !(await host.adoptReadableKeys(offsets.length > 0));
+  const pipeline = await createPipeline(plan, scope.log, scope.context.warnings, hasEarlierKeys);
   const requests = plan.connector.repairsTables ? (await host.readNotes()).requests : undefined;
   if (!lifetime.isClosing)
     await new SourceRun(scope, { pipeline, producer, stored, boundary, requests }).run(intervalMs);

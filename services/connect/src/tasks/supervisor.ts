@@ -192,6 +192,8 @@ export class Supervisor implements RunningTask {
       changeGaps: (id, changes, isOfSink) =>
         isCurrent ? notes.changeGaps(id, changes).catch((error) => this.#onUnstoredGaps(error, isOfSink)) : refuse(),
       setPartitions: (topic, count, ifGrown) => (isCurrent ? notes.setPartitions(topic, count, ifGrown) : refuse()),
+      adoptReadableKeys: (hasOffsets) =>
+        isCurrent ? notes.adoptReadableKeys(hasOffsets).catch(ifForbidden(() => false)) : refuse(),
       otherOwners: (resource, isTaken) =>
         isCurrent ? notes.otherOwners(resource, isTaken).catch(ifForbidden(() => [])) : refuse(),
       deleteRequests: (requests) => (isCurrent ? notes.deleteRequests(requests) : refuse()),

@@ -74,6 +74,7 @@ export interface TaskHost {
   setWarning(id: string, warning: Warning | null): Promise<boolean>;
   changeGaps(id: string, changes: GapChanges, isOfSink: boolean): Promise<void>;
   setPartitions(topic: string, count: number, ifGrown: Warning): Promise<boolean>;
+  adoptReadableKeys(hasOffsets: boolean): Promise<boolean>;
   otherOwners(resource: string, isTaken: boolean): Promise<string[]>;
   deleteRequests(requests: readonly StoredRequest[]): Promise<void>;
 }

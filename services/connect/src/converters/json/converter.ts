@@ -4,7 +4,6 @@ import { DataError } from '../../api/errors.ts';
 import { jsonText, parseJson } from '../../data/json.ts';
 import { converterLosses, lossSetting } from '../../data/loss.ts';
 import type { Conversion } from '../../data/physical.ts';
-import { unreadableKey } from '../../data/readable.ts';
 import { logicalTypes, type Schema, type SchemaAndValue } from '../../data/schema.ts';
 import { typeOf } from '../../data/types.ts';
 import { bySchema, isFields, problemOf } from '../../data/values.ts';
@@ -45,9 +44,7 @@ export const JsonConverter = converter({
     const { 'schemas.enable': hasEnvelope, 'decimal.format': decimals, 'lossy.conversions': mode } = config;
     const isReadable = (schema: Schema): boolean => {
       const isChosen = decimals === 'BASE64' ? typeOf(schema).kind === 'decimal' : schema.name === logicalTypes.decimal;
-      if (hasEnvelope || mode === 'allow' || (decimals !== undefined && isChosen)) return false;
-      if (part === 'key') throw unreadableKey();
-      return true;
+      return !hasEnvelope && mode !== 'allow' && !(decimals !== undefined && isChosen);
     };
     const format: PayloadFormat = {
       hasNumericDecimals: decimals === 'NUMERIC',
