@@ -165,6 +165,27 @@ describe.for(products)('polling $product', ({ product, start, types }) => {
       for (const _ of range(2)) await expect(one.poll()).rejects.toThrow(/behind the stored offset.*naru repair poll/);
   });
 
+  it('stops at a row far behind the offset, as from the pool of ids of an idle application', async () => {
+    await create('far');
+    for (const part of range(6)) {
+      const rows = range(11_000).map((n) => `(${2 * (11_000 * part + n)}, '${2000 + part}-01-01 00:00:00')`);
+      await run(`INSERT INTO far (id, at) VALUES ${rows}`);
+    }
+    const all = allModes('far');
+    const pollOften = async (one: Polling): Promise<void> => {
+      for (const _ of range(4)) await one.poll();
+    };
+    for (const one of all) await pollOften(one);
+    await run('DELETE FROM far WHERE id < 22100', "UPDATE far SET at = '2020-01-01 00:00:00' WHERE id = 30000");
+    for (const one of all) await pollOften(one);
+    for (const one of all) one.stop();
+    await run("INSERT INTO far (id, at) VALUES (30001, '2001-01-01 00:00:00')");
+    for (const one of all) {
+      await expect(pollOften(one)).rejects.toThrow(/behind the stored offset.*naru repair poll/);
+      await expect(one.poll()).rejects.toThrow('behind the stored offset');
+    }
+  });
+
   it('continues from an offset without a count', async () => {
     await create('resumed');
     await run(`INSERT INTO resumed (id, at) VALUES ${range(3).map((id) => `(${id}, '2020-01-01 00:00:00')`)}`);

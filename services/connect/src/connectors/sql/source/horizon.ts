@@ -22,8 +22,9 @@ export interface Patience {
 const sightingsMax = 100;
 
 /**
- * The highest key below which no row can appear any more. Keys are drawn in ascending order, so whoever has a lower key
- * than a visible row was already at work when that row was seen. The key is safe when all that work has ended.
+ * Finds the highest key that is safe to read. The database assigns keys in ascending order, so an uncommitted row with
+ * a lower key than a visible row belongs to a transaction that was open when the visible row was seen. The visible
+ * row's key is safe once all those transactions have ended.
  */
 export class Horizon {
   /** The key that the last call has released, if any. */

@@ -20,6 +20,8 @@ const timeMarginMs = 1_000;
 const quietWaitMs = 30_000;
 /** The number of ids that one poll searches for a hole. */
 const consecutiveMax = 100_000;
+/** The number of earlier rows that one poll counts again. */
+const recountRows = 50_000;
 
 /** The name of a table in offsets and in requests for repairs. It is empty for the query. */
 export const nameOf = (table: TableName | undefined): string => (table ? `${table.schema}.${table.name}` : '');
@@ -240,9 +242,8 @@ export class Poller {
   /** The stored count makes the task fail again after a restart, until the table is repaired. */
   async *#checkTally(topic: string, order: Order, start: SourceFields, tally: Tally): AsyncGenerator<SourceItem[]> {
     const { errors, repairs, requestCommit } = this.#context;
-    const where = new Conditions(this.#database, order);
-    const sql = `SELECT count(*) FROM ${this.#from} WHERE ${where.key('>', tally.after)} AND ${where.upTo(start)}`;
-    const rows = Number((await this.#database.select(sql, where.values)).flat()[0]);
+    yield* this.#recount(order, start, tally);
+    const rows = await this.#count(order, tally.after, start);
     if (rows === tally.rows) return;
     if (rows > tally.rows) {
       // The worker finds the table of a repair by its stored offset.
@@ -258,6 +259,28 @@ export class Poller {
     tally.correct(rows);
     this.#offset = { ...this.#offset, ...tally.fields };
     yield [this.#position()];
+  }
+
+  /** Counts the next part of all rows. One statement for a large table would delay its new rows, or exceed a limit. */
+  async *#recount(order: Order, start: SourceFields, tally: Tally): AsyncGenerator<SourceItem[]> {
+    const recount = tally.recount(start);
+    if (recount === undefined) return;
+    const [where, [key]] = [new Conditions(this.#database, order), Object.values(order.keys)];
+    const selection = `WHERE ${where.key('>', recount.after)} AND ${where.upTo(recount.end)} ORDER BY ${key}`;
+    const sql = `SELECT ${key} FROM ${this.#from} ${selection} LIMIT 1 OFFSET ${recountRows}`;
+    const last = (await this.#database.select(sql, where.values))[0]?.[0] as Key | undefined;
+    recount.rows += await this.#count(order, recount.after, recount.end, last);
+    recount.after = last;
+    if (last !== undefined || !tally.endRecount(recount)) return;
+    this.#offset = { ...this.#offset, ...tally.fields };
+    yield [this.#position()];
+  }
+
+  /** Counts the rows after a key, up to a position and to another key. */
+  async #count(order: Order, after: Key | undefined, end: SourceFields, last?: Key): Promise<number> {
+    const where = new Conditions(this.#database, order);
+    const selection = `WHERE ${where.key('>', after)} AND ${where.upTo(end)} AND ${where.key('<=', last)}`;
+    return Number((await this.#database.select(`SELECT count(*) FROM ${this.#from} ${selection}`, where.values))[0]);
   }
 
   #repairCommand(): string {
