@@ -86,6 +86,22 @@ describe.for(testedProducts('PostgreSQL'))('automatic repairs in $product', ({ s
     await copy.untilIds('1,2,3,4,7,9');
   });
 
+  it.for([
+    ['id', ['DELETE FROM $ WHERE id = 3', 'INSERT INTO $ (id) VALUES (7)']],
+    ['id,k', ['UPDATE $ SET id = 7 WHERE id = 3']],
+  ] as const)('stops at a row that has replaced one of its own, with the key (%s)', async ([key, statements]) => {
+    for (const wasRepaired of [false, true]) {
+      const copy = await copyOf({ ...copySettings, 'pk.fields': key });
+      if (wasRepaired) await copy.repair([1, 2, 3]);
+      else await copy.send([9], null);
+      await copy.untilIds('1,2,3');
+      for (const sql of statements) await query(sql.replace('$', copy.name));
+      await copy.repair([2]);
+      expect(await stage.failureOf(copy.task)).toContain('another writer');
+      expect(await copy.ids()).toBe('1,2,7');
+    }
+  });
+
   it('stops at the rows of another producer of its topic', async () => {
     const copy = await copyOf(single, [table]);
     await copy.send([4], { before: null, after: { v: 1 }, source: { name: 'other' }, op: 'c' });

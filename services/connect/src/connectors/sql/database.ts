@@ -192,6 +192,8 @@ export interface Dialect {
   identical(column: TableColumn, mark: string): string;
   /** The clause that makes an INSERT update an existing row. `isExact` refuses a row with another key. */
   onConflict(keys: readonly TableColumn[], columns: readonly TableColumn[], isExact: boolean): string;
+  /** Returns an integer of up to 32 bits for the values of quoted columns. It must be the same in every release. */
+  hash(columns: readonly string[]): string;
   /** The words before the rows of an INSERT. */
   readonly values: string;
   /** The setting that turns off the checks of foreign keys. */

@@ -45,6 +45,7 @@ const dialect: Omit<Dialect, 'typeName'> = {
     const changes = columns.map(({ name }) => `${quote(name)} = VALUES(${quote(name)})`);
     return `ON DUPLICATE KEY UPDATE ${[`${first} = ${guard}`, ...changes]}`;
   },
+  hash: (columns) => `CRC32(CONCAT_WS(',', ${columns.map((column) => `CAST(${column} AS BINARY)`)}))`,
   values: 'VALUES',
   ignoreForeignKeys: 'foreign_key_checks = 0',
   tableOfKeys,

@@ -27,6 +27,7 @@ const dialect: Dialect = {
   fold: (name) => name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase()),
   parameter: (number) => `$${number}`,
   typeName,
+  hash: (columns) => `hashtext(ROW(${columns})::text)`,
   hasWritingQueries: true,
   values: 'OVERRIDING SYSTEM VALUE VALUES',
   ignoreForeignKeys: 'session_replication_role = replica',

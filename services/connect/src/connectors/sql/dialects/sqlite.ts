@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import process from 'node:process';
 import type { SQLInputValue, StatementSync } from 'node:sqlite';
+import { crc32 } from 'node:zlib';
 import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts';
 import type { Kind as ValueKind } from '../../../data/types.ts';
 import {
@@ -47,6 +48,7 @@ const dialect: Dialect = {
   parameter: () => '?',
   typeName: ({ kind }) => typeNames[kind],
   hasDynamicTypes: true,
+  hash: (columns) => `crc32(${columns.map((column) => `quote(${column})`).join(" || ',' || ")})`,
   values: 'VALUES',
   ignoreForeignKeys: 'foreign_keys = OFF',
   onConflict,
@@ -104,6 +106,7 @@ export async function openSqlite(path: string, readOnly: boolean): Promise<Datab
   };
   const file = await attempt(() => new sqlite.DatabaseSync(path, { readOnly, timeout: busyTimeoutMs }));
   file.function('is_utf8', (bytes) => Number(bytes === null || isUtf8(bytes as Uint8Array)));
+  file.function('crc32', (text) => BigInt(crc32(text as string)));
   const prepare = (sql: string): StatementSync => {
     const statement = file.prepare(sql);
     statement.setReadBigInts(true);

@@ -1,6 +1,7 @@
 import type { ClientLogger } from '@naru/client';
 import type { KeyedHost } from '../../../api/keyed-sink.ts';
 import { quoteTable, type TableName, type ValueType } from '../database.ts';
+import { type Census, censusOf, censusSql, keysOf, plus } from './census.ts';
 import { type Entry, InternalTable, idOf } from './internal-table.ts';
 import { likelyTable, type Row, sourceOf } from './rows.ts';
 import type { Session } from './session.ts';
@@ -31,12 +32,14 @@ export interface Shape {
   readonly types?: readonly [string, ValueType][];
   /** The rows that the sink has added, less those that it has deleted. Any other count shows another writer. */
   readonly rows?: number;
+  /** Of the same rows. It shows a writer that has deleted as many rows as it has added. */
+  readonly checksum?: Census['checksum'];
   /** The origins of those rows. A repair has only the rows of one of them. */
   readonly sources?: readonly string[];
 }
 
-/** The id of a copy, and a change of its number of rows. */
-export type Growth = readonly [copyId: string, rows: number];
+/** The id of a copy, and a change of its rows. */
+export type Growth = readonly [copyId: string, change: Census];
 
 export const tableOf = (copy: Copy): TableName => ({ schema: copy.schema_name || undefined, name: copy.table_name });
 
@@ -124,19 +127,24 @@ export class Copies {
 
   /** It must be part of the transaction that has written the rows. The order of the ids prevents deadlocks. */
   async count(growth: readonly Growth[]): Promise<void> {
-    const sums = new Map<string, number>();
-    for (const [id, rows] of growth) sums.set(id, (sums.get(id) ?? 0) + rows);
-    for (const id of [...sums.keys()].sort())
-      await this.reshape(id, ({ rows = 0 }) => ({ rows: rows + sums.get(id)! }));
+    const changes = Map.groupBy(growth, ([id]) => id);
+    for (const id of [...changes.keys()].sort())
+      await this.reshape(id, ({ rows = 0, checksum }) =>
+        changes.get(id)!.reduce<Census>((census, [, change]) => plus(census, change), { rows, checksum }),
+      );
   }
 
-  /** Whether the table has as many rows as the sink has left in it, all of one source. Both are read at once. */
+  /** Whether the table has the rows that the sink has left in it, all of one source. Both are read at once. */
   async hasOnlyOwnRows(copy: Copy): Promise<boolean> {
-    const { dialect, select } = this.#scope.session.database;
-    const count = `SELECT count(*) FROM ${quoteTable(dialect, tableOf(copy))}`;
-    const [row] = await select(`SELECT (${count}), shape FROM ${this.table.quoted} WHERE id = '${copy.id}'`);
-    const { rows, sources = [] }: Shape = JSON.parse(String(row?.[1] ?? '{}'));
-    return Number(row?.[0]) === rows && sources.length < 2;
+    const { dialect, select, columns } = this.#scope.session.database;
+    const shapeSql = `SELECT shape FROM ${this.table.quoted} WHERE id = '${copy.id}'`;
+    const shapeOf = (text: unknown): Shape => JSON.parse(String(text ?? '{}'));
+    const keys = keysOf(shapeOf((await select(shapeSql))[0]?.[0]), await columns(tableOf(copy)));
+    const table = quoteTable(dialect, tableOf(copy));
+    const [row = []] = await select(`SELECT ${censusSql(dialect, keys)}, (${shapeSql}) FROM ${table}`);
+    const [found, { rows, checksum, sources = [] }] = [censusOf(row, keys), shapeOf(row[2])];
+    const hasOtherKeys = found.rows > 0 && found.checksum && checksum && found.checksum.sum !== checksum.sum;
+    return found.rows === rows && !hasOtherKeys && sources.length < 2;
   }
 
   async forgetRepair(topic: string): Promise<void> {

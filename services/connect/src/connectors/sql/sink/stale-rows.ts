@@ -3,7 +3,15 @@ import type { TopicPartition } from '@naru/client';
 import { RetriableError } from '../../../api/errors.ts';
 import { CopyError, FencedError } from '../../../api/keyed-sink.ts';
 import type { Repair } from '../../../api/repairs.ts';
-import { type Database, PrivilegeError, quoteTable, type TableColumn, type TableName } from '../database.ts';
+import {
+  type Database,
+  findColumn,
+  PrivilegeError,
+  quoteTable,
+  type TableColumn,
+  type TableName,
+} from '../database.ts';
+import { rowsOnly, takeCensus } from './census.ts';
 import { type Copies, type Copy, type CopyScope, tableOf } from './copies.ts';
 import { idOf } from './internal-table.ts';
 import type { Row } from './rows.ts';
@@ -58,9 +66,8 @@ export class StaleRows {
     if (copy.seen_table === '' || copy.begun_repair < this.#repairIdOf(copy)) return;
     const [target, seen] = [table, this.#named(copy.seen_table)].map((name) => quoteTable(dialect, name));
     // A primary key only numbers the rows of this table. The server may have added it to one that 0.5.0 has created.
-    const keys = (await columns(this.#named(copy.seen_table))).flatMap((one) =>
-      one.isKey ? [] : dialect.quote(one.name),
-    );
+    const names = (await columns(this.#named(copy.seen_table))).flatMap((one) => (one.isKey ? [] : one.name));
+    const keys = names.map(dialect.quote);
     const same = keys.map((key) => `${seen}.${key} = ${target}.${key}`).join(' AND ');
     const isSeen = `EXISTS (SELECT 1 FROM ${seen} WHERE ${same})`;
     const stale = `FROM ${target} WHERE NOT ${isSeen}`;
@@ -79,8 +86,10 @@ export class StaleRows {
       // Behind a pooler, this session survives a crash of the server.
       if (await hasLostKeys()) throw new FencedError([own]);
       const rows = deletes ? await this.#delete(own, copy, `DELETE ${stale}`) : 0;
-      const written = isFilled ? Number(await select(`SELECT count(*) FROM ${target} WHERE ${isSeen}`)) : 0;
-      await this.#copies.reshape(copy.id, () => ({ rows: written, ...(deletes && { sources: [] }) }));
+      const all = await columns(table);
+      const key = names.flatMap((name) => findColumn(all, name) ?? []);
+      const written = isFilled ? await takeCensus(session.database, key, `${target} WHERE ${isSeen}`) : rowsOnly(0);
+      await this.#copies.reshape(copy.id, () => ({ ...written, ...(deletes && { sources: [] }) }));
       await this.#copies.update(copy, { seen_table: '' });
       this.#scope.log.info({ table: target, rows }, 'removing the rows that a repair has not written');
     });
@@ -201,7 +210,7 @@ export class StaleRows {
   /** Rolls its transaction back if another writer has added a row since `#mayDelete`. */
   async #delete(own: TopicPartition, copy: Copy, sql: string): Promise<number> {
     const rows = await this.#scope.session.database.run(sql);
-    await this.#copies.count([[copy.id, -rows]]);
+    await this.#copies.count([[copy.id, rowsOnly(-rows)]]);
     if (this.#isAutomatic(copy) && !(await this.#copies.hasOnlyOwnRows(copy))) throw new FencedError([own]);
     return rows;
   }

@@ -1,7 +1,8 @@
 import { DataError } from '../../../api/errors.ts';
 import { jsonText } from '../../../data/json.ts';
-import { type Database, type Dialect, parameters, quoteTable } from '../database.ts';
+import { type Database, type Dialect, parameters, quoteTable, type TableColumn } from '../database.ts';
 import type { Cell } from './cells.ts';
+import { type Census, censusOf, censusSql, negated, plus, rowsOnly, takeCensus } from './census.ts';
 import type { Growth } from './copies.ts';
 import { isChangeEvent, type Row } from './rows.ts';
 import type { Config } from './settings.ts';
@@ -13,8 +14,8 @@ const limits = { parameters: 32_766, deletes: 500, bytes: 1_000_000 };
 export class MissingRowError extends DataError {}
 
 /**
- * Writes rows in their order. Consecutive rows of the same form share a statement. Returns by how many rows each
- * statement has grown its copy.
+ * Writes rows in their order. Consecutive rows of the same form share a statement. Returns how each statement has
+ * changed the rows of its copy.
  */
 export async function writeRows(database: Database, rows: readonly Row[], config: Config): Promise<Growth[]> {
   const batchSize = config['batch.size'];
@@ -22,7 +23,7 @@ export async function writeRows(database: Database, rows: readonly Row[], config
   const write = async (some: Row[]): Promise<void> => {
     const added = await writeRun(database, some, config['lossy.conversions'] !== 'allow');
     const { copyId } = some[0]!;
-    if (copyId !== undefined && added !== 0) growth.push([copyId, added]);
+    if (copyId !== undefined && added.rows !== 0) growth.push([copyId, added]);
   };
   const run: Row[] = [];
   const keys = new Set<string>();
@@ -88,21 +89,25 @@ function binder(dialect: Dialect, isExact: boolean) {
   return { values, mark, equal, same };
 }
 
-/** Counts the rows that an upsert will replace. Its own count includes both those and the new ones. */
-async function countPresent({ dialect, select }: Database, rows: readonly Row[]): Promise<number> {
+const keyOf = ({ keys }: Row): TableColumn[] => keys.map(({ column }) => column!);
+
+/** Describes the stored rows that have the keys of these. A statement itself tells neither their keys nor which are new. */
+async function present(database: Database, rows: readonly Row[]): Promise<Census> {
+  const { dialect } = database;
   const { table, keys } = rows[0]!;
   const isList = keys.length === 1 && !rows.some((row) => row.keys[0]!.isRounded);
   const size = isList ? rows.length : limits.deletes;
-  let count = 0;
+  let census = rowsOnly(0);
   for (let start = 0; start < rows.length; start += size) {
     const { values, mark, same } = binder(dialect, false);
     const some = rows.slice(start, start + size);
     const condition = isList
       ? `${dialect.quote(keys[0]!.name)} IN (${some.map((row) => mark(row.keys[0]!))})`
       : some.map((row) => row.keys.map(same).join(' AND ')).join(' OR ');
-    count += Number(await select(`SELECT count(*) FROM ${quoteTable(dialect, table)} WHERE ${condition}`, values));
+    const found = `${quoteTable(dialect, table)} WHERE ${condition}`;
+    census = plus(census, await takeCensus(database, keyOf(rows[0]!), found, values));
   }
-  return count;
+  return census;
 }
 
 function missingRow({ action, cells }: Row, table: string): MissingRowError {
@@ -119,8 +124,8 @@ function missingRow({ action, cells }: Row, table: string): MissingRowError {
   );
 }
 
-/** Returns by how many rows the table has grown. For an upsert, that is right only if the rows belong to a copy. */
-async function writeRun(database: Database, rows: readonly Row[], isExact: boolean): Promise<number> {
+/** Returns the change of the table's rows, which is right only if they belong to a copy. */
+async function writeRun(database: Database, rows: readonly Row[], isExact: boolean): Promise<Census> {
   const { dialect, run, select } = database;
   const first = rows[0] as Row;
   const { action, keys, cells, record } = first;
@@ -128,8 +133,15 @@ async function writeRun(database: Database, rows: readonly Row[], isExact: boole
   const { values, mark, equal, same } = binder(dialect, isExact);
   const where = (): string =>
     `WHERE ${rows.map((row) => [...row.keys, ...row.cells.filter(isIdentity)].map(same).join(' AND ')).join(' OR ')}`;
-  const change = async (sql: string): Promise<number> => {
-    const count = await run(`${sql} ${where()}`, values.splice(0));
+  const isCounted = first.copyId !== undefined && keys.length > 0;
+  const keyNames = keys.map(({ name }) => dialect.quote(name));
+  /** Runs a statement, and describes those of its rows that meet a condition. */
+  const returning = async (sql: string, condition = ''): Promise<Census> => {
+    const written = `WITH naru_connect_written AS (${sql} RETURNING ${keyNames})`;
+    const census = `SELECT ${censusSql(dialect, keyOf(first))} FROM naru_connect_written w ${condition}`;
+    return censusOf((await select(`${written} ${census}`, values))[0]!, keyOf(first));
+  };
+  const checked = (count: number): number => {
     if (count <= 1 || !first.hasPartialKey) return count;
     throw new DataError(
       `the key of the record is only a part of the primary key of ${table}, and matches ${count} rows`,
@@ -143,22 +155,31 @@ async function writeRun(database: Database, rows: readonly Row[], isExact: boole
     const condition = dialect.whereFirst(table, cells.map(identical).join(' AND '));
     const deleted = await run(`DELETE FROM ${table} ${condition}`, values);
     if (deleted === 0 && isExact) throw missingRow(first, table);
-    return -deleted;
+    return rowsOnly(-deleted);
   }
-  if (action === 'delete' || action === 'truncate')
-    return -(await (action === 'delete' ? change : run)(`DELETE FROM ${table}`));
+  if (action === 'truncate') return rowsOnly(-(await run(`DELETE FROM ${table}`)));
+  if (action === 'delete') {
+    const doomed = `${table} ${where()}`;
+    if (isCounted && dialect.hasWritingQueries) {
+      const deleted = await returning(`DELETE FROM ${doomed}`);
+      return negated({ ...deleted, rows: checked(deleted.rows) });
+    }
+    const { checksum } = isCounted ? await takeCensus(database, keyOf(first), doomed, values) : rowsOnly(0);
+    return negated({ rows: checked(await run(`DELETE FROM ${doomed}`, values)), checksum });
+  }
   if (needsUpdate(first)) {
     const changed = cells.filter((cell) => !cell.isUnchanged && !isIdentity(cell));
     const matched =
       changed.length > 0
-        ? await change(`UPDATE ${table} SET ${changed.map(equal)}`)
+        ? checked(await run(`UPDATE ${table} SET ${changed.map(equal)} ${where()}`, values.splice(0)))
         : (await select(`SELECT 1 FROM ${table} ${where()}`, values.splice(0))).length;
-    if (matched > 0) return 0;
+    if (matched > 0) return rowsOnly(0);
     const absent = cells.filter(({ isUnchanged }) => isUnchanged);
     // A running repair has yet to write the row, unless the record has just given it its key.
-    if (absent.length > 0 && first.isInRepair && !(isChangeEvent(record.value) && record.value.op === 'c')) return 0;
+    if (absent.length > 0 && first.isInRepair && !(isChangeEvent(record.value) && record.value.op === 'c'))
+      return rowsOnly(0);
     if (isExact && (action === 'update' || absent.length > 0)) throw missingRow(first, table);
-    if (action === 'update' || absent.some(({ column }) => column?.isRequired)) return 0;
+    if (action === 'update' || absent.some(({ column }) => column?.isRequired)) return rowsOnly(0);
   }
   const tuples = rows.map((row) => `(${[...row.keys, ...row.cells].map(mark)})`);
   const [keyColumns, others] = [keys, cells].map((list) => list.map(({ column }) => column!));
@@ -166,17 +187,14 @@ async function writeRun(database: Database, rows: readonly Row[], isExact: boole
   const conflict = mayReplace ? dialect.onConflict(keyColumns!, others!, isExact) : '';
   const names = [...keys, ...cells].map(({ name }) => dialect.quote(name));
   const insert = `INSERT INTO ${table} (${names}) ${dialect.values} ${tuples} ${conflict}`;
-  const isCounted = mayReplace && first.copyId !== undefined;
   if (isCounted && dialect.hasWritingQueries) {
-    const own = names.slice(0, keys.length);
     // The limit keeps the planner from reading the whole table for a join.
-    const old = `SELECT 1 FROM ${table} o WHERE ${own.map((name) => `o.${name} = w.${name}`).join(' AND ')} LIMIT 1`;
-    const written = `WITH naru_connect_written AS (${insert} RETURNING ${own})`;
-    return Number(
-      await select(`${written} SELECT count(*) FROM naru_connect_written w WHERE (${old}) IS NULL`, values),
-    );
+    const old = `SELECT 1 FROM ${table} o WHERE ${keyNames.map((name) => `o.${name} = w.${name}`).join(' AND ')} LIMIT 1`;
+    return returning(insert, mayReplace ? `WHERE (${old}) IS NULL` : '');
   }
-  const present = isCounted ? await countPresent(database, rows) : 0;
+  const before = isCounted && mayReplace ? await present(database, rows) : rowsOnly(0);
   await run(insert, values);
-  return rows.length - present;
+  const added = rowsOnly(rows.length - before.rows);
+  if (!isCounted || added.rows === 0) return added;
+  return { ...plus(negated(before), await present(database, rows)), rows: added.rows };
 }
