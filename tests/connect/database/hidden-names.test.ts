@@ -22,7 +22,7 @@ async function createShop(definition: string, settings: Record<string, string>) 
   await run('ALTER TABLE users REPLICA IDENTITY FULL; CREATE TABLE public.marks (id serial PRIMARY KEY)');
   const { 'table.include.list': _, ...base } = configOf(name, { name, 'publication.autocreate.mode': 'all_tables' });
   const router = { 'transforms.r.type': 'RegexRouter', 'transforms.r.regex': '.*', 'transforms.r.replacement': name };
-  const config = { ...base, 'database.dbname': name, 'heartbeat.interval.ms': '100', transforms: 'r', ...router };
+  const config = { ...base, name, 'database.dbname': name, 'heartbeat.interval.ms': '100', transforms: 'r', ...router };
   const start = (further?: Record<string, string>) => stage.start({ ...config, ...settings, ...further });
   const stop = () => stage.stopTasks().then(() => untilSlot(name, 'NOT active'));
   /** Returns all that the connector has written, once it has surveyed the catalog again. */
@@ -40,6 +40,7 @@ describe('after a migration', () => {
   const rename = (from: string, to: string): string => `ALTER TABLE users RENAME ${from} TO ${to}`;
   const update = (name: string): string => `UPDATE ${name} SET name = 'shown2'`;
   const partition = `CREATE TABLE two PARTITION OF users FOR VALUES IN (2); ${insert('users', 2)}`;
+  const detach = 'ALTER TABLE users DETACH PARTITION two';
   it.for<[string, string, Record<string, string>, string, boolean]>([
     ['a renamed column', plain, column, `${rename('ssn', 'a')}; ${update('users')}; ${rename('a', 'b')}`, true],
     ['a dropped column', plain, column, `${rename('ssn', 'a')}; ${update('users')}; ALTER TABLE users DROP a`, true],
@@ -48,6 +49,16 @@ describe('after a migration', () => {
     ['a column of partitions', parted, column, `${rename('ssn', 'a')}; ${partition}`, true],
     ['a column of partitions while running', parted, column, `${rename('ssn', 'a')}; ${partition}`, true],
     ['a column of a short-lived partition', parted, column, `${partition}; DROP TABLE two`, true],
+    ['a column of a detached partition', parted, column, `${rename('ssn', 'a')}; ${partition}; ${detach}`, true],
+    ['a detached partition', parted, table, `${partition}; ${detach}`, false],
+    [
+      'the partitions of a detached partition',
+      parted,
+      table,
+      `CREATE TABLE two PARTITION OF users FOR VALUES IN (2) PARTITION BY LIST (id);
+        CREATE TABLE leaf PARTITION OF two DEFAULT; ${insert('users', 2)}; ${detach}`,
+      false,
+    ],
     [
       'a column outside of an include list',
       parted,
@@ -98,10 +109,59 @@ it('stops at an entry that matches nothing, unless it names a future table', asy
     ['schema', 'shpo'],
   ] as const)
     expect(await stage.failureOf(await start({ [`${kind}.exclude.list`]: entry }))).toContain(`matches no ${kind}`);
-  const task = await start({ 'column.exclude.list': 'shop.later.ssn', 'table.exclude.list': 'shop.audit,.*_old' });
+  const task = await start({ 'column.exclude.list': 'shop.later.pin', 'table.exclude.list': 'shop.audit,.*_old' });
   expect(await output()).toContain('shown1');
   await run('CREATE TABLE later (id int PRIMARY KEY, social text)');
-  expect(await stage.failureOf(task)).toContain('shop.later.ssn in column.exclude.list matches no column');
+  expect(await stage.failureOf(task)).toContain('shop.later.pin in column.exclude.list matches no column');
+});
+
+it('stops at an exclusion that may mean a captured table, until it says that its table comes later', async () => {
+  const renamed = 'CREATE TABLE vault (id int PRIMARY KEY); ALTER TABLE vault RENAME TO safe';
+  const { start, stop, output } = await createShop(`${plain}; ${renamed}`, {});
+  let remedy = {};
+  for (const [kind, entry, meant] of [
+    ['table', 'shop.user', 'shop.users'],
+    ['table', '^shop\\.(usres|audit)$', 'shop.users'],
+    ['table', 'public.users', 'shop.users'],
+    ['table', 'shop.vault', 'shop.safe'],
+    ['column', 'shop.people.(ssn|pin)', 'shop.users.ssn'],
+    ['column', 'shop.usres.ssn', 'shop.users.ssn'],
+  ] as const) {
+    const trace = String(await stage.failureOf(await start({ [`${kind}.exclude.list`]: entry })));
+    expect(trace).toContain(`may mean ${meant},`);
+    remedy = { ...remedy, [`${kind}.exclude.list`]: /`(.*)`/.exec(trace)?.[1] };
+  }
+  await start({ 'table.exclude.list': 'shop.user,shop.users', 'column.exclude.list': 'shop.usres.ssn' });
+  expect(await output()).not.toContain('SECRET');
+  await stop();
+  await start(remedy);
+  await stage.until(async () => (await output()).includes('shown1'));
+});
+
+it.for([
+  ['table', 'shop.client', 'ssn'],
+  ['column', 'shop.people.pin', 'pin'],
+  ['column', 'shop.clients.pin', 'code'],
+] as const)('stops before the first row of a new table that misses the %s %s', async ([kind, entry, name]) => {
+  const { config, run, start } = await createShop(plain, { [`${kind}.exclude.list`]: entry });
+  const task = await start({ 'heartbeat.interval.ms': '600000' });
+  await stage.read(config.name, 1);
+  await run(`CREATE TABLE clients (id int PRIMARY KEY, ${name} text, name text); ${insert('clients', 2)}`);
+  expect(await stage.failureOf(task)).toContain(`${entry} in ${kind}.exclude.list matches no`);
+  expect(await stage.read(config.name, 1)).toHaveLength(1);
+});
+
+it('captures tables that only resemble an excluded partition, and asks if one may have been either', async () => {
+  const { run, start, stop, output } = await createShop(parted, table);
+  await start();
+  await output();
+  await stop();
+  await run(`CREATE TABLE twin (LIKE users INCLUDING ALL); ${insert('twin', 2)};
+    CREATE TABLE guests (LIKE users INCLUDING ALL) PARTITION BY LIST (id);
+    CREATE TABLE three PARTITION OF guests DEFAULT; ${insert('guests', 3)}; ALTER TABLE guests DETACH PARTITION three`);
+  const [, setting = '', value = ''] = /`(.*)=(.*)`/.exec(String(await stage.failureOf(await start()))) ?? [];
+  await start({ [setting]: value });
+  expect((await output()).match(/shown\d/g)).toEqual(expect.arrayContaining(['shown2', 'shown3']));
 });
 
 it('hides a column that takes the name of a dropped one', async () => {

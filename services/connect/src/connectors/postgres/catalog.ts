@@ -118,9 +118,12 @@ const validName = (name: string): string =>
 const hasInvalidName = `${invalidNames} IS NOT NULL
   AND ARRAY[nspname, relname] || ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid) && ${invalidNames}`;
 
+/** Attaching and detaching a partition update all its columns in the catalog, except the system's negative ones. */
+const hasUnalteredColumn = `EXISTS (SELECT FROM pg_attribute a JOIN pg_attribute s USING (attrelid)
+  WHERE attrelid = c.oid AND a.attnum > 0 AND s.attnum = -1 AND a.xmin = s.xmin AND a.cmin = s.cmin)`;
+
 /** Returns the tables that are not temporary. It can wait for their locks. */
 export async function readTables(client: pg.Client, publication: string): Promise<CatalogTable[]> {
-  // ATTACH PARTITION updates all columns in the catalog except the system's, which have negative numbers.
   const sql = `
     WITH p AS MATERIALIZED (
       SELECT DISTINCT ON (schemaname, tablename) * FROM pg_publication_tables WHERE pubname IN ($1, $2)
@@ -141,9 +144,7 @@ export async function readTables(client: pg.Client, publication: string): Promis
       current_setting('server_version_num')::int >= 180000 AND EXISTS (
         SELECT FROM pg_attribute a WHERE attrelid = c.oid AND NOT attisdropped AND ${isIdentity}
           AND attgenerated::text NOT IN ('', coalesce(to_json(b) ->> 'pubgencols', ''))) AS "hidesIdentity",
-      CASE WHEN relispartition AND b.pubviaroot AND NOT EXISTS (
-        SELECT FROM pg_attribute a JOIN pg_attribute s USING (attrelid)
-        WHERE attrelid = c.oid AND a.attnum > 0 AND s.attnum = -1 AND a.xmin = s.xmin AND a.cmin = s.cmin)
+      CASE WHEN relispartition AND b.pubviaroot AND NOT ${hasUnalteredColumn}
         THEN pg_relation_size(c.oid) > 0 END IS TRUE AS "isAttached"
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pg_index i ON ${identityIndex}
       LEFT JOIN p ON (schemaname, tablename) = (nspname, relname) LEFT JOIN pg_publication b ON b.pubname = $1
@@ -159,6 +160,10 @@ export interface Kin {
   readonly name: string;
   readonly isPartition: boolean;
   readonly isPartitioned: boolean;
+  /** Whether it is no partition, and all its columns were altered after their creation, as `DETACH PARTITION` does. */
+  readonly seemsDetached: boolean;
+  /** The name after which its primary key is called. A rename of the table does not change that. */
+  readonly firstName: string | null;
   /** All tables from which it inherits, as a partition also does. */
   readonly parents: readonly number[];
   readonly partitions: readonly number[];
@@ -166,7 +171,7 @@ export interface Kin {
   readonly columns: Readonly<Record<number, string>>;
 }
 
-/** Returns all tables, or one with its relatives. Only partitioned ones have `columns` unless `hasColumns` is set. */
+/** Returns all tables, or one with its relatives. Without `hasColumns`, only partitioned and detached ones have any. */
 export async function readKin(client: pg.Client, id: number | undefined, hasColumns: boolean): Promise<Kin[]> {
   const sql = `
     WITH RECURSIVE line(child, parent) AS (
@@ -176,10 +181,13 @@ export async function readKin(client: pg.Client, id: number | undefined, hasColu
     down AS (SELECT parent AS id, array_agg(child ORDER BY child) AS ids FROM line GROUP BY parent)
     SELECT c.oid AS id, relnamespace AS "schemaId", ${validName('relname')} AS name, relispartition AS "isPartition",
       relkind = 'p' AS "isPartitioned", coalesce(up.ids, '{}') AS parents,
-      coalesce(CASE relkind WHEN 'p' THEN down.ids END, '{}') AS partitions,
+      coalesce(CASE relkind WHEN 'p' THEN down.ids END, '{}') AS partitions, "seemsDetached",
+      (SELECT substring(conname::text FROM '^(.+)_pkey[0-9]*$') FROM pg_constraint
+        WHERE conrelid = c.oid AND contype = 'p' AND conname ~ '^[ -~]*$') AS "firstName",
       (SELECT coalesce(json_object_agg(attnum, ${validName('attname')}), '{}') FROM pg_attribute
-        WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND ($2 OR relkind = 'p')) AS columns
-    FROM pg_class c LEFT JOIN up ON up.id = c.oid LEFT JOIN down ON down.id = c.oid
+        WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND ($2 OR relkind = 'p' OR "seemsDetached")) AS columns
+    FROM pg_class c LEFT JOIN up ON up.id = c.oid LEFT JOIN down ON down.id = c.oid,
+      LATERAL (SELECT up.ids IS NULL AND NOT ${hasUnalteredColumn} AS "seemsDetached") detached
     WHERE relkind IN ('r', 'p') AND relpersistence <> 't'
       AND relnamespace NOT IN (SELECT oid FROM pg_namespace WHERE nspname IN ('pg_catalog', 'information_schema'))
       AND ($1::oid IS NULL OR $1 = ANY (c.oid || up.ids || down.ids))`;

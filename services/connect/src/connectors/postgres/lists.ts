@@ -1,5 +1,7 @@
 // The include and exclude lists, and the rule that each of their entries names something.
+import { misspelled } from '@naru/config';
 import { ConnectError } from '../../api/errors.ts';
+import { isSlip } from '../../data/spelling.ts';
 import { problemOf } from '../../data/values.ts';
 import { type Config, nameFilter } from './settings.ts';
 
@@ -45,5 +47,42 @@ export function checkUnmatched(entry: Entry, schemas: readonly string[], tables:
   const form = { schema: 'SCHEMA', table: 'SCHEMA.TABLE', column: 'SCHEMA.TABLE.COLUMN' }[kind];
   throw new ConnectError(
     `${pattern} in ${setting} matches no ${kind}: correct the entry, which must have the form ${form}, or remove it`,
+  );
+}
+
+/** What the lists let through of a table. */
+export interface Exposed {
+  readonly schema: string;
+  readonly name: string;
+  /** Its name, and the one that its primary key shows it to have had. */
+  readonly names: readonly string[];
+  readonly columns: readonly string[];
+}
+
+const isNear = (a: string, b: string): boolean =>
+  a === b || isSlip(a, b) || (a.length > 4 && misspelled(a, [b]) !== undefined);
+
+/** Returns what an exclusion that spells out a missing table may mean instead. An entry in parentheses means nothing. */
+export function meantBy(entry: Entry, tables: readonly Exposed[]): string | undefined {
+  const literal = literalOf(entry).replace(/^(?:\(\?i\))?\^?|\$$/g, '');
+  const [, schema, spelled] = /^([^.(]+)\.\(?([^.()*+?[\]{}\\]+)\)?(?:\.(?![*+?{])|$)/.exec(literal) ?? [];
+  if (spelled === undefined || entry.setting.endsWith('include.list')) return undefined;
+  const missing = spelled.toLowerCase().split('|');
+  for (const table of tables) {
+    const name = `${table.schema}.${table.name}`;
+    const column = table.columns.find((one) => entry.matches(`${schema}.${missing[0]}.${one}`));
+    if (entry.kind === 'column' && column !== undefined) return `${name}.${column}`;
+    if (entry.kind === 'table' && missing.some((a) => table.names.some((b) => isNear(a, b.toLowerCase())))) return name;
+  }
+  return undefined;
+}
+
+/** Throws for an exclusion that is more likely a mistake than the name of a future table. */
+export function checkFuture(entry: Entry, tables: readonly Exposed[]): void {
+  const meant = meantBy(entry, tables);
+  if (meant === undefined) return;
+  throw new ConnectError(
+    `${entry.pattern} in ${entry.setting} matches no table, and may mean ${meant}, which would be captured: ` +
+      `correct the entry, or write \`(${entry.pattern.replace('(?i)', '')})\` if its table is created later`,
   );
 }

@@ -1,10 +1,20 @@
 // The lists name tables and columns, but mean the objects. The offsets therefore keep the names that these have had.
 import type pg from 'pg';
 import type { SourceContext, SourceItem } from '../../api/connector.ts';
+import { ConnectError } from '../../api/errors.ts';
 import type { SourceFields } from '../../api/record.ts';
 import { isTableOfSink } from '../sql/own-tables.ts';
 import { fullName, type Kin, readKin, readSchemas } from './catalog.ts';
-import { checkUnmatched, type Entry, entriesOf, type ListKind, literalOf } from './lists.ts';
+import {
+  checkFuture,
+  checkUnmatched,
+  type Entry,
+  type Exposed,
+  entriesOf,
+  type ListKind,
+  literalOf,
+  meantBy,
+} from './lists.ts';
 import type { Relation } from './pgoutput.ts';
 import type { Config } from './settings.ts';
 
@@ -16,6 +26,8 @@ interface Past {
   readonly own: readonly Name[];
   /** The names of the partitioned tables to which it has belonged. */
   readonly above: readonly Name[];
+  /** Set if only its columns suggest these tables. */
+  readonly isPresumed?: true | undefined;
   /** The names of other tables that have the same columns: those from which it inherits, and its partitions. */
   readonly related: readonly Name[];
   /** By the numbers of the columns. Without a list of columns, only partitioned tables have them. */
@@ -70,9 +82,9 @@ export class Names {
 
   /** Returns the name by which the table is excluded. An include list that spells out its name ends its past. */
   excludedAs(table: Table): string | undefined {
-    const { own, above } = this.#pastWith(table);
+    const { own, above, isPresumed } = this.#pastWith(table);
     const isSpelledOut = this.#isSpelledOut('table', fullName(table));
-    const names = isSpelledOut ? [...own.slice(0, 1), ...above] : [...own, ...above];
+    const names = isSpelledOut ? [...own.slice(0, 1), ...(isPresumed ? [] : above)] : [...own, ...above];
     return names
       .find((name) => this.#excludes('schema', [schemaOf(name)]) || this.#excludes('table', dotted([name])))
       ?.join('.');
@@ -125,13 +137,13 @@ export class Names {
     const idOf = ({ kind, pattern }: Entry): string => `${kind} ${pattern}`;
     const found = this.#entries.filter((one) => this.#matched.includes(idOf(one)) || names[one.kind].some(one.matches));
     this.#matched = found.map(idOf);
-    this.#partitioned = tables.filter(({ isPartitioned }) => isPartitioned);
     this.unmatched = this.#entries.filter((entry) => !found.includes(entry));
+    const exposed = this.unmatched.length === 0 ? [] : tables.flatMap((table) => this.#exposed(table));
     for (const entry of this.unmatched) {
       // A table with an offset is not a future one. Up to 0.9.1, its new name was not noted.
       const table = literalOf(entry).split('.', 2).join('.');
-      const offset = this.#context.offsets.get({ server: this.#context.config['topic.prefix'], table });
-      checkUnmatched(entry, names.schema, offset ? [table] : names.table);
+      checkUnmatched(entry, names.schema, this.#offsetOf(table) ? [table] : names.table);
+      checkFuture(entry, exposed);
     }
     this.#storeSchemas();
   }
@@ -147,10 +159,15 @@ export class Names {
     // The positions tell the numbers unless a column has been dropped or is left out.
     const isAligned = numbers.length === columns.length && numbers.at(-1) === numbers.length;
     const earlier = (isAligned ? columns : []).map((one, i) => [i + 1, union(past.columns[i + 1], [one.name])]);
-    const parents = past.own.length > 0 ? [] : this.#partitioned.filter((one) => this.#resembles(relation, one));
+    // A table that was created and dropped within the backlog is taken for a partition of one with its columns.
+    const parents = past.own.length > 0 ? [] : this.#partitionedWith(columns.map((one) => one.name));
     const above = union(past.above, ...parents.map((one) => this.#pastOf(one.id).own));
     this.#remember(id, { ...past, own, above, columns: { ...past.columns, ...Object.fromEntries(earlier) } });
     this.#storeSchemas();
+    // The next survey would come too late for a new table that an entry misses.
+    const exposed = table ? this.#exposed(table) : [];
+    const isNamed = (entry: Entry): boolean => literalOf(entry).startsWith(`${fullName(relation)}.`);
+    if (this.unmatched.some((entry) => isNamed(entry) || meantBy(entry, exposed))) await this.readAll(client);
   }
 
   /** Appends the offsets that have changed. */
@@ -167,10 +184,38 @@ export class Names {
     return hasColumns && own[0]?.join('.') === fullName(relation);
   }
 
-  /** A table that was created and dropped within the backlog is taken for a partition of one with its columns. */
-  #resembles({ columns }: Relation, parent: Kin): boolean {
-    const names = Object.values(parent.columns);
-    return columns.length === names.length && columns.every(({ name }) => names.includes(name));
+  #exposed(kin: Kin): Exposed[] {
+    const table = this.#tableOf(kin);
+    if (!this.isSelected(table)) return [];
+    const columns = Object.values(kin.columns).filter((name) => this.isIncluded(table, name));
+    return [{ ...table, names: [kin.name, kin.firstName ?? kin.name], columns }];
+  }
+
+  #partitionedWith(columns: readonly string[]): Kin[] {
+    return this.#partitioned.filter((parent) => {
+      const names = Object.values(parent.columns);
+      return columns.length === names.length && columns.every((name) => names.includes(name));
+    });
+  }
+
+  /** The catalog does not say from which table a partition was detached, so its columns decide before its capture. */
+  #presumedParents(kin: Kin | undefined): number[] {
+    if (!kin?.seemsDetached) return [];
+    const table = this.#tableOf(kin);
+    const name = fullName(table);
+    if (this.#pastOf(kin.id).above.length > 0 || this.#offsetOf(name)?.__memory !== undefined) return [];
+    const alike = this.#partitionedWith(Object.values(kin.columns));
+    const roots = alike.filter(({ isPartition, seemsDetached }) => !isPartition && !seemsDetached);
+    const excluded = roots.flatMap((one) => this.excludedAs(this.#tableOf(one)) ?? []);
+    const isOpen = this.isSelected(table) && !this.#isSpelledOut('table', name);
+    if (isOpen && excluded.length > 0 && excluded.length < roots.length) {
+      const list = this.#context.config['table.include.list'];
+      throw new ConnectError(
+        `${name} may have been a partition of the excluded table ${excluded[0]}: add it to table.exclude.list, ` +
+          `or capture it with \`table.include.list=${[...(list.length > 0 ? list : ['.*']), name]}\``,
+      );
+    }
+    return roots.map(({ id }) => id);
   }
 
   async #read(client: pg.Client, id: number | undefined): Promise<Kin[]> {
@@ -182,21 +227,26 @@ export class Names {
       this.hasRenamedSchema ||= (known[schema.id]?.[0] ?? schema.name) !== schema.name;
       this.#schemas[schema.id] = union([schema.name], known[schema.id]);
     }
-    const pasts = new Map(tables.map((table) => [table.id, this.#withCurrentNames(table)]));
-    const kin = new Map(tables.map((table) => [table.id, table]));
+    if (id === undefined) this.#partitioned = tables.filter(({ isPartitioned }) => isPartitioned);
+    const kin = new Map([...this.#partitioned, ...tables].map((table) => [table.id, table]));
+    const pasts = new Map([...kin.values()].map((table) => [table.id, this.#withCurrentNames(table)]));
     for (const table of tables.filter((one) => id === undefined || one.id === id)) {
       const past = pasts.get(table.id) as Past;
+      const presumed = [table.id, ...table.parents].flatMap((one) => this.#presumedParents(kin.get(one)));
+      const parents = [...table.parents, ...presumed];
       const namesOf = (ids: readonly number[]): Name[] => ids.flatMap((one) => pasts.get(one)?.own ?? []);
       // A column has the same name in all of these tables, but not the same number.
       const formerNames = (name: string | undefined): string[] =>
-        table.parents.flatMap((one) => {
+        parents.flatMap((one) => {
           const [number] = Object.entries(kin.get(one)?.columns ?? {}).find(([, now]) => now === name) ?? [];
           return pasts.get(one)?.columns[Number(number)] ?? [];
         });
       const columns = Object.entries(past.columns).map(([number, all]) => [number, union(all, formerNames(all[0]))]);
-      const above = union(past.above, table.isPartition ? namesOf(table.parents) : []);
+      const inherited = table.parents.flatMap((one) => pasts.get(one)?.above ?? []);
+      const above = union(past.above, table.isPartition ? [...namesOf(parents), ...inherited] : namesOf(presumed));
+      const isPresumed = (!table.isPartition && (past.isPresumed || presumed.length > 0)) || undefined;
       const related = namesOf([...(table.isPartition ? [] : table.parents), ...table.partitions]);
-      this.#remember(table.id, { own: past.own, above, related, columns: Object.fromEntries(columns) });
+      this.#remember(table.id, { own: past.own, above, isPresumed, related, columns: Object.fromEntries(columns) });
     }
     return tables;
   }
@@ -229,6 +279,14 @@ export class Names {
 
   #store(id: number | undefined, text: string): void {
     this.#changed.set(id, { partition: this.#partition(id), offset: { __names: text, __system: this.#system } });
+  }
+
+  #offsetOf(table: string): SourceFields | undefined {
+    return this.#context.offsets.get({ server: this.#context.config['topic.prefix'], table });
+  }
+
+  #tableOf({ id, schemaId, name }: Kin): Table {
+    return { id, schema: this.#schemas[schemaId]?.[0] ?? '', name };
   }
 
   #partition(id: number | undefined): SourceFields {
