@@ -106,6 +106,15 @@ test('without a schema, a field may be absent, but not spelled differently or ne
   await expectStop(mask('tax_id', { taxId: secret }), 'similar');
   await expectStop(mask('ssn', { users: [row] }), 'nested');
   await expectStop(mask('user.ssn', { user: row }), 'nested');
+  const person = { ssn: secret, email: secret, password: secret, phone1: secret, user_id: 1, car: 2 };
+  for (const slip of ['snn', 'sns', 'ssns', 'emial', 'pasword', 'passwrd']) await expectStop(mask(slip, person), slip);
+  expect((await mask('phone2,phone,user_ip,card,email,emails', person)).value).toEqual({ ...person, email: '' });
+});
+
+test('without a schema, a name that has matched is not taken for a misspelling', async () => {
+  const transform = await configured<Transform>('ReplaceField$Value', { exclude: 'token' });
+  const records = [{ token: secret }, { tokens: 7 }].map((value) => ({ topic: 't', key: null, value, headers: [] }));
+  expect(records.map((record) => (transform(record) as ConnectRecord).value)).toEqual([{}, { tokens: 7 }]);
 });
 
 test.each<[Schema, unknown, unknown]>([

@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ConnectError } from '../api/errors.ts';
 import type { ConnectRecord } from '../api/record.ts';
+import { isSlip } from '../data/spelling.ts';
 import { bySchema, checkDepth, type Fields, getField, isFields } from '../data/values.ts';
 import { schemaOfField } from './field-path.ts';
 import { isEvent } from './new-record-state.ts';
@@ -60,6 +61,9 @@ export function editNamed(items: readonly string[], editsOf: EditsOf): Change {
       (field) => schemaOfField(row, field) !== undefined,
     );
   });
+  const listed = names.map(({ field }) => essenceOf(field));
+  /** A name that has matched once is not misspelled. */
+  const unseen = new Set(names);
   return (value, schema, record) => {
     if (value === null) return { schema, value };
     const fields = requireFields(value, schema);
@@ -71,9 +75,13 @@ export function editNamed(items: readonly string[], editsOf: EditsOf): Change {
       return eventEdit((field) => Object.hasOwn(fields, field), hasColumn)(value, schema, record);
     }
     for (const name of names) {
-      if (name.isOptional || Object.hasOwn(fields, name.field)) continue;
-      if (hasSimilar(fields, essenceOf(name.field), 0))
-        throw unmatched(name, 'the record has a similar or nested field, but it');
+      if (Object.hasOwn(fields, name.field)) unseen.delete(name);
+      else if (!name.isOptional) {
+        const own = essenceOf(name.field);
+        const isSimilar = (other: string): boolean =>
+          other === own || (unseen.has(name) && isSlip(own, other) && !listed.includes(other));
+        if (hasField(fields, isSimilar, 0)) throw unmatched(name, 'the record has a similar or nested field, but it');
+      }
     }
     return plain(value, schema, record);
   };
@@ -105,12 +113,12 @@ function unmatched({ field }: Name, subject: string): ConnectError {
 const essenceOf = (name: string): string => name.replace(/^.*\.|[\s_-]/gs, '').toLowerCase();
 
 /** Without a schema, a field may be absent from single records. It is not absent if only its name or place differs. */
-function hasSimilar(value: unknown, essence: string, depth: number): boolean {
+function hasField(value: unknown, isSimilar: (essence: string) => boolean, depth: number): boolean {
   if (typeof value !== 'object' || value === null) return false;
   checkDepth(depth);
-  if (Array.isArray(value)) return value.some((item) => hasSimilar(item, essence, depth + 1));
+  if (Array.isArray(value)) return value.some((item) => hasField(item, isSimilar, depth + 1));
   if (!isFields(value)) return false;
-  return Object.keys(value).some((name) => essenceOf(name) === essence || hasSimilar(value[name], essence, depth + 1));
+  return Object.keys(value).some((name) => isSimilar(essenceOf(name)) || hasField(value[name], isSimilar, depth + 1));
 }
 
 /**
