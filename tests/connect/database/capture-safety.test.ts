@@ -1,13 +1,11 @@
 // What change capture does with its default settings where a copy could otherwise become wrong.
 import { once } from 'node:events';
-import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { captureStage } from './capture-stage.ts';
 import { repairStage } from './repair-stage.ts';
 
-const { stage, query, configOf, capture, create, events, summary, untilSlot, captureAndStop } = captureStage();
+const { stage, query, configOf, capture, create, events, summary, untilSlot } = captureStage();
 const { notes, lastRepair, repaired } = repairStage(stage);
 const often = { 'heartbeat.interval.ms': '100' };
 const remedyIn = (trace: string | undefined): string => /`(.*?)`/.exec(String(trace))?.[1] as string;
@@ -101,31 +99,6 @@ it('keeps intervals, zones and leading zeros, and stops at the bounds of an arra
   expect(await query(isEqual, [after.i, after.t, after.b])).toHaveLength(1);
   await query("UPDATE exact SET a = '[0:0]={1}'");
   expect(await stage.failureOf(task)).toContain('add _int4 to types.as.text');
-});
-
-it('reads an unchanged large value, and keeps the placeholder of a deleted row from a sink', async () => {
-  const bodies: string[] = [];
-  const server = createHttpServer(async (request, response) => {
-    bodies.push(await text(request));
-    response.end();
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
-  await query(`CREATE TABLE large (id int PRIMARY KEY, n int, v text); ALTER TABLE large ALTER v SET STORAGE EXTERNAL;
-    INSERT INTO large SELECT i, 0, repeat('x', 3000) FROM generate_series(1, 2) i`);
-  await captureAndStop('large', { format: 'row' });
-  await query(
-    'UPDATE large SET n = 1 WHERE id = 1; UPDATE large SET n = 1 WHERE id = 2; DELETE FROM large WHERE id = 2',
-  );
-  await captureAndStop('large', { format: 'row' });
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-  const sink = { name: 'http', 'connector.class': 'HttpSink', topics: 'db.public.large', 'http.url': url };
-  expect(await stage.failureOf(await stage.start(sink))).toContain('v has a placeholder');
-  expect((await events('large', 3))[2]).toMatchObject({ n: 1, v: 'x'.repeat(3_000) });
-  expect(bodies.join()).not.toContain('unavailable');
-  const drop = { 'transforms.d.type': 'DropHeaders', 'transforms.d.headers': '__naru.unavailable' };
-  await stage.start({ ...sink, transforms: 'd', ...drop, 'behavior.on.null.values': 'ignore' });
-  await stage.until(() => bodies.join().includes('unavailable'));
 });
 
 describe('the default slot', () => {

@@ -108,3 +108,9 @@ export class Fixture<Server extends AsyncDisposable & { readonly settings: Setti
 export async function untilError(task: ObservedTask, pattern: RegExp): Promise<void> {
   await expect.poll(() => task.statuses.map(({ trace }) => trace).join(), patiently).toMatch(pattern);
 }
+
+/** Returns the settings that give each record a header. */
+export function withHeader(header: string, value: string): Settings {
+  const own = { 'transforms.h.type': 'InsertHeader', 'transforms.h.header': header };
+  return { transforms: 'h', ...own, 'transforms.h.value.literal': value };
+}

@@ -5,7 +5,7 @@ import { createTopic } from '../../harness/topics.ts';
 import { type Arrival, checkSink, checkSource, contractTimeoutMs } from '../harness/contract.ts';
 import { contextOf } from '../harness/sink-context.ts';
 import { recordOf } from '../oracle/values-route.ts';
-import { Fixture, patiently, untilError } from './fixture.ts';
+import { Fixture, patiently, untilError, withHeader } from './fixture.ts';
 import { RedisServer } from './servers.ts';
 
 const fixture = new Fixture(() => RedisServer.start());
@@ -134,6 +134,13 @@ it('does not overwrite a large value with its placeholder', async () => {
   expect(fixture.worker.logs()).not.toContain('is left out');
   await fixture.deliver('late', { ...sink, 'redis.type': 'hash' }, changes.slice(1));
   expect(fixture.worker.logs()).toContain('is left out');
+});
+
+it('writes a string without the placeholder of a row whose delete follows', async () => {
+  const placeholder = '__debezium_unavailable_value';
+  const settings = { ...sink, 'redis.type': 'string', ...withHeader('__naru.deleted', placeholder) };
+  expect(await fixture.deliver('deleted', settings, [['a', { n: 1, text: placeholder }]])).toEqual([]);
+  expect(await fixture.server.client.get('deleted:a')).toBe('{"n":1}');
 });
 
 it('reads a stream again that was created again, but not after the deletion of an entry', async () => {

@@ -3,7 +3,8 @@ import { DataError } from '../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../api/plugin.ts';
 import type { SinkRecord } from '../api/record.ts';
 import { placeholderTest } from '../data/placeholder.ts';
-import { type Fields, isFields } from '../data/values.ts';
+import type { Schema } from '../data/schema.ts';
+import { bufferOf, type Fields, isFields, setField } from '../data/values.ts';
 import { defaultPlaceholder } from './postgres/settings.ts';
 
 export const unavailableSettings = {
@@ -20,6 +21,9 @@ const fullIdentity = 'give the source table REPLICA IDENTITY FULL';
 
 /** Change capture gives this header to a record that has a placeholder. Its value is the text of the placeholder. */
 export const unavailableHeader = '__naru.unavailable';
+/** Takes the place of that header if the value is unavailable because of a delete, whose record follows. */
+export const deletedHeader = '__naru.deleted';
+const marks = [unavailableHeader, deletedHeader];
 
 function pathOf(value: unknown, isPlaceholder: (value: unknown) => boolean): string | undefined {
   if (!isFields(value)) return undefined;
@@ -31,17 +35,60 @@ function pathOf(value: unknown, isPlaceholder: (value: unknown) => boolean): str
   return undefined;
 }
 
-/** Protects a sink that does not know placeholders, which it shows by lacking `unavailable.value.placeholder`. */
-export function refusePlaceholder({ headers, value }: SinkRecord): void {
-  const mark = headers.find(({ key }) => key === unavailableHeader);
-  if (mark === undefined || value === null) return;
-  // A transform may have removed the field.
-  const field = isFields(value) ? pathOf(value, placeholderTest(String(mark.value))) : 'the record';
-  if (field === undefined) return;
-  throw new DataError(
-    `${field} has a placeholder for an unchanged large value that change capture could not read: ${fullIdentity}, ` +
-      `and skip the record with errors.tolerance=all, or deliver it by removing ${unavailableHeader} with DropHeaders`,
-  );
+/** Returns a value without the fields that have the placeholder, and a schema in which they are optional. */
+function without(value: Fields, schema: Schema | undefined, isPlaceholder: (value: unknown) => boolean) {
+  const kept: Fields = {};
+  const schemas = new Map(schema?.fields?.map((field) => [field.name, field.schema]));
+  for (const [name, one] of Object.entries(value)) {
+    const own = schemas.get(name);
+    if (isPlaceholder(one)) {
+      if (own) schemas.set(name, own.optional ? own : { ...own, optional: true, default: undefined });
+    } else if (isFields(one)) {
+      const inner = without(one, own, isPlaceholder);
+      setField(kept, name, inner.value);
+      if (inner.valueSchema) schemas.set(name, inner.valueSchema);
+    } else setField(kept, name, one);
+  }
+  const fields = schema?.fields?.map((field) => ({ ...field, schema: schemas.get(field.name) as Schema }));
+  const valueSchema: Schema | undefined = schema && fields ? { ...schema, fields } : schema;
+  return { value: kept, valueSchema };
+}
+
+/** Leaves the placeholders out of a record whose delete follows, for a sink that cannot keep the old values. */
+function withoutDeleted(record: SinkRecord): SinkRecord {
+  const mark = record.headers.find(({ key }) => key === deletedHeader);
+  if (mark === undefined || !isFields(record.value)) return record;
+  return { ...record, ...without(record.value, record.valueSchema, placeholderTest(String(mark.value))) };
+}
+
+const openingBrace = 0x7b;
+
+/**
+ * Returns the protection of a sink that does not know placeholders. It throws a `DataError` for a record that has one,
+ * whoever has written it. Only a header shows one in a binary format that the converter has not decoded.
+ */
+export function placeholderGuard(text: string): (record: SinkRecord) => SinkRecord {
+  const isPlaceholder = placeholderTest(text);
+  const quoted = JSON.stringify(text);
+  const bytes = Buffer.from(quoted);
+  const isInJson = (value: unknown): boolean =>
+    typeof value === 'string'
+      ? value.charCodeAt(0) === openingBrace && value.includes(quoted)
+      : value instanceof Uint8Array && value[0] === openingBrace && bufferOf(value).includes(bytes);
+  return (record) => {
+    const { headers, value } = record;
+    const mark = headers.length === 0 ? undefined : headers.find(({ key }) => marks.includes(key));
+    if (mark?.key === deletedHeader) return withoutDeleted(record);
+    // A transform may have removed the field of a marked record.
+    const field = isFields(value)
+      ? pathOf(value, mark ? placeholderTest(String(mark.value)) : isPlaceholder)
+      : value !== null && (mark !== undefined || value === text || isInJson(value)) && 'the record';
+    if (!field) return record;
+    throw new DataError(
+      `${field} has a placeholder for an unchanged large value that change capture has not read: ${fullIdentity}, and ` +
+        'skip the record with errors.tolerance=all, or deliver it by leaving unavailable.value.placeholder empty',
+    );
+  };
 }
 
 /** Keeps the placeholders of change events from overwriting the values that they stand for. */
@@ -61,8 +108,11 @@ export class UnavailableValues {
   }
 
   without(value: Fields): Fields {
-    const kept = Object.entries(value).filter(([, one]) => !this.isPlaceholder(one));
-    return Object.fromEntries(kept.map(([name, one]) => [name, isFields(one) ? this.without(one) : one]));
+    return without(value, undefined, this.isPlaceholder).value;
+  }
+
+  withoutDeleted(record: SinkRecord): SinkRecord {
+    return this.#context.config['unavailable.value.placeholder'] === '' ? record : withoutDeleted(record);
   }
 
   /** Throws a `DataError` if a value that replaces its predecessor as a whole has the placeholder. */

@@ -1,4 +1,5 @@
 import type { PluginConfig, PluginSettings } from '../api/plugin.ts';
+import { unavailableSettings } from '../connectors/unavailable-values.ts';
 
 /** The settings of every connector. */
 export const commonSettings = {
@@ -82,6 +83,10 @@ export const sinkSettings = {
     type: 'boolean',
     default: false,
     doc: 'Adds headers with the origin and the error to the records in the dead letter queue',
+  },
+  'unavailable.value.placeholder': {
+    ...unavailableSettings['unavailable.value.placeholder'],
+    doc: "Change capture's text for an unchanged large value, which fails its record; empty: the text is delivered",
   },
 } as const satisfies PluginSettings;
 

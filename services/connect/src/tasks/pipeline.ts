@@ -7,7 +7,7 @@ import { DataError } from '../api/errors.ts';
 import type { ConnectRecord, Header, SinkRecord, TopicOffset } from '../api/record.ts';
 import type { Predicate, Transform } from '../api/transform.ts';
 import type { Warnings } from '../api/warnings.ts';
-import { refusePlaceholder } from '../connectors/unavailable-values.ts';
+import { placeholderGuard } from '../connectors/unavailable-values.ts';
 import { keyValues } from '../data/key-values.ts';
 import type { SchemaAndValue } from '../data/schema.ts';
 import type { Part, Plan } from '../plugins/plan.ts';
@@ -101,7 +101,10 @@ export async function createPipeline(
     steps,
     hasUserSteps,
   );
-  pipeline.knowsPlaceholders = 'unavailable.value.placeholder' in plan.config;
+  // A sink that has this setting itself can keep the values that placeholders stand for.
+  const setting = 'unavailable.value.placeholder';
+  if (plan.type === 'sink' && plan.sink[setting] !== '' && !(setting in plan.config))
+    pipeline.guard = placeholderGuard(plan.sink[setting]);
   pipeline.reportLosses(({ topic, problem, setting }) => {
     const fix = setting ? ([{ kind: 'setting', text: setting }] as const) : undefined;
     warnings?.reportGap({
@@ -121,8 +124,8 @@ export async function createPipeline(
 export class Pipeline {
   /** Built-in plugins neither change their arguments nor reuse their results, which saves the copies. */
   readonly hasUserCode: boolean;
-  /** Whether the sink handles change capture's placeholders itself. */
-  knowsPlaceholders = false;
+  /** Keeps change capture's placeholders from the sink. */
+  guard: ((record: SinkRecord) => SinkRecord) | undefined;
   readonly lendsBytes: boolean;
   readonly #hasUserSteps: boolean;
   readonly #key: ConverterStage;
@@ -169,13 +172,7 @@ export class Pipeline {
     const parts = [key, value, ...raw.headers.map(([, bytes]) => convert(this.#header, 'toConnect', topic, bytes))];
     return whenAll(parts, ([readyKey, readyValue, ...values]) => {
       const headers = values.map((header, index) => ({ key: raw.headers[index]?.[0] as string, ...header }));
-      const records = this.#decoded(raw, origin, readyKey as SchemaAndValue, readyValue as SchemaAndValue, headers);
-      try {
-        if (!this.knowsPlaceholders) records.forEach(refusePlaceholder);
-      } catch (error) {
-        throw new StageFailure(this.#value, error);
-      }
-      return records;
+      return this.#decoded(raw, origin, readyKey as SchemaAndValue, readyValue as SchemaAndValue, headers);
     });
   }
 
@@ -197,10 +194,19 @@ export class Pipeline {
       headers,
       origin,
     };
-    if (this.#steps.length === 0) return [record];
+    if (this.#steps.length === 0) return [this.#guarded(record)];
     const results = this.#transform(record, true) as SinkRecord[];
-    for (let i = 0; i < results.length; i++) if (results[i]!.origin !== origin) results[i] = { ...results[i]!, origin };
+    for (let i = 0; i < results.length; i++)
+      results[i] = this.#guarded(results[i]!.origin === origin ? results[i]! : { ...results[i]!, origin });
     return results;
+  }
+
+  #guarded(record: SinkRecord): SinkRecord {
+    try {
+      return this.guard ? this.guard(record) : record;
+    } catch (error) {
+      throw new StageFailure(this.#value, error);
+    }
   }
 
   readonly #encodeOne = (record: ConnectRecord): Awaitable<EncodedRecord> => {

@@ -31,6 +31,8 @@ export interface Change {
   readonly lsn: number;
   readonly before?: Tuple | undefined;
   readonly after?: Tuple | undefined;
+  /** Set if a later change has removed the row, so that the values which `after` lacks cannot be read. */
+  readonly isRowGone?: boolean;
 }
 
 export type Message =

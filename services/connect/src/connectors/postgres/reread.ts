@@ -36,9 +36,9 @@ export class RowReader {
 
   /**
    * Returns the tuple with the current values at the given positions, or null if a later change has removed its key.
-   * The result is also null if the row cannot be read, which makes the table outdated.
+   * The result is undefined if the row cannot be read, which makes the table outdated.
    */
-  async read(tuple: Tuple, positions: readonly number[], xid: number | null): Promise<Tuple | null> {
+  async read(tuple: Tuple, positions: readonly number[], xid: number | null): Promise<Tuple | null | undefined> {
     const result = await this.#select(tuple, positions, xid).catch((error) => {
       if (isRefusal(error)) return error.message;
       throw error;
@@ -48,7 +48,7 @@ export class RowReader {
     if (result !== this.#failure || snapshot === 'done' || after !== null)
       this.#state.outdate(`a value that a change lacks cannot be read (${result})`);
     this.#failure = result;
-    return null;
+    return undefined;
   }
 
   /** A string is the reason for a failure. */

@@ -8,7 +8,7 @@ import { adjustedName, adjustedNamespace } from '../../data/name-adjustment.ts';
 import { placeholderOf } from '../../data/placeholder.ts';
 import type { Schema } from '../../data/schema.ts';
 import { type Fields, problemOf, setField } from '../../data/values.ts';
-import { unavailableHeader } from '../unavailable-values.ts';
+import { deletedHeader, unavailableHeader } from '../unavailable-values.ts';
 import type { Capture } from './capture.ts';
 import { readTypes } from './catalog.ts';
 import type { RowForm } from './early-rows.ts';
@@ -207,9 +207,9 @@ export class CapturedTable {
       this.#capture.isSurveyDue = true;
     }
     const wasShared = this.#isKeyDeferrable && this.#leavesSharedKey(change, origin, isFirst);
-    const filled = after?.includes(undefined) ? this.#filled(change.before, after, origin) : after;
+    const filled = after?.includes(undefined) ? this.#filled(change, after, origin) : change;
     if (wasShared || filled instanceof Promise) return this.#complete(change, filled, origin, wasShared, items);
-    this.append(filled === after ? change : { ...change, after: filled }, origin, items);
+    this.append(filled, origin, items);
     return undefined;
   }
 
@@ -270,13 +270,13 @@ export class CapturedTable {
 
   async #complete(
     change: Change,
-    filled: Awaitable<Tuple | undefined>,
+    filled: Awaitable<Change>,
     origin: Origin,
     wasShared: boolean,
     items: SourceItem[],
   ): Promise<void> {
     const { before, lsn } = change;
-    this.append({ ...change, after: await filled }, origin, items);
+    this.append(await filled, origin, items);
     if (!wasShared || before === undefined) return;
     const positions = [...this.#key, ...this.#columns].map(({ index }) => index);
     const after = await this.#reader.read(before, positions, origin.xid);
@@ -284,15 +284,18 @@ export class CapturedTable {
   }
 
   /** Fills in unchanged large values. The placeholder suffices only if a copy already has the row under this key. */
-  #filled(before: Tuple | undefined, after: Tuple, { xid }: Origin): Awaitable<Tuple> {
+  #filled(change: Change, after: Tuple, { xid }: Origin): Awaitable<Change> {
+    const { before } = change;
     // The old row has the unchanged large values of the replica identity.
     const next = after.map((text, i) => (text === undefined ? (before?.[i] ?? text) : text));
     const mode = this.#capture.config['unavailable.value.reread'];
     const isNeeded = this.state.isPending || this.#changesKey(before, next);
     const isWanted = mode === 'always' && this.state.isReadable;
-    if (mode === 'never' || !(isNeeded || isWanted)) return next;
     const positions = this.#columns.map(({ index }) => index).filter((index) => next[index] === undefined);
-    return positions.length === 0 ? next : this.#reader.read(next, positions, xid).then((row) => row ?? next);
+    if (mode === 'never' || !(isNeeded || isWanted) || positions.length === 0) return { ...change, after: next };
+    return this.#reader.read(next, positions, xid).then((row) => {
+      return { ...change, after: row ?? next, isRowGone: row === null && this.state.isReadable };
+    });
   }
 
   #changesKey(before: Tuple | undefined, after: Tuple | undefined): boolean {
@@ -300,7 +303,7 @@ export class CapturedTable {
     return this.#key.some((column) => hasOldValue(column, before) && before[column.index] !== after[column.index]);
   }
 
-  #append({ op, lsn, before, after }: Change, origin: Origin, items: SourceItem[]): void {
+  #append({ op, lsn, before, after, isRowGone = false }: Change, origin: Origin, items: SourceItem[]): void {
     const { config, clock } = this.#capture;
     if (!this.#isKeyKnown)
       throw new DataError(`the key of ${this.state.name} was altered after this change: set message.key.columns`);
@@ -311,7 +314,7 @@ export class CapturedTable {
     const oldKey = before && this.#keySchema ? this.#row(this.#key, before, true) : null;
     const newKey = after && this.#keySchema ? this.#row(this.#key, after, false) : null;
     const source = config.format === 'debezium' && sourceOf(config, this.#relation, origin, lsn);
-    const mark = after?.includes(undefined) ? this.#markOf(after) : undefined;
+    const mark = after?.includes(undefined) ? this.#markOf(after, isRowGone) : undefined;
     const add = (kind: Change['op'], key: Fields | null, own?: Header[]): void => {
       const headers = mark && kind !== 'd' ? [...(own ?? []), mark] : own;
       const { topic } = this.state.memory;
@@ -331,10 +334,12 @@ export class CapturedTable {
   }
 
   /** Lets any sink notice a placeholder, whatever its converter is. */
-  #markOf(after: Tuple): Header | undefined {
-    const { 'unavailable.value.reread': mode, 'unavailable.value.placeholder': value } = this.#capture.config;
+  #markOf(after: Tuple, isRowGone: boolean): Header | undefined {
+    const { config } = this.#capture;
+    const { 'unavailable.value.reread': mode, 'unavailable.value.placeholder': value } = config;
+    const key = isRowGone && !skips(config, 'd') ? deletedHeader : unavailableHeader;
     const isMarked = mode !== 'never' && this.#columns.some(({ index }) => after[index] === undefined);
-    return isMarked ? { key: unavailableHeader, value, schema: { type: 'string' } } : undefined;
+    return isMarked ? { key, value, schema: { type: 'string' } } : undefined;
   }
 
   #row(columns: readonly Column[], tuple: Tuple, isOld: boolean): Fields {

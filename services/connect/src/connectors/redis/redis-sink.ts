@@ -124,10 +124,10 @@ function typeOf({ 'redis.command': command, 'redis.type': type }: Config): Confi
 }
 
 function commandsOf(record: SinkRecord, config: Config, unavailable: UnavailableValues): Command[] {
-  const { topic, key, valueSchema } = record;
-  const value = readable(record.value, valueSchema);
-  const { 'redis.key.ttl': ttl, 'redis.stream.maxlen': length } = config;
   const type = typeOf(config);
+  const { topic, key, value: given, valueSchema } = type === 'hash' ? record : unavailable.withoutDeleted(record);
+  const value = readable(given, valueSchema);
+  const { 'redis.key.ttl': ttl, 'redis.stream.maxlen': length } = config;
   const keyspace = (config['redis.key'] ?? config['redis.keyspace']).replaceAll(topicPlaceholder, () => topic);
   const expiry = (name: Buffer | string): Command[] => (ttl > 0 ? [['expire', [name, ttl]]] : []);
   if (type === 'stream') {
