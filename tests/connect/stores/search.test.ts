@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it } from 'vitest';
 import { checkSink, contractTimeoutMs, type Item } from '../harness/contract.ts';
-import { Fixture, type Pair, patiently, untilError } from './fixture.ts';
+import { Fixture, type Pair, patiently, untilError, withHeader } from './fixture.ts';
 import { SearchServer } from './servers.ts';
 
 const fixture = new Fixture(() => SearchServer.start());
@@ -60,6 +60,22 @@ it('does not replace a document with a repeated record, and stops at a record of
   await using task = await fixture.startSink('older', routedTo('newer'), [['a', { n: 0 }]]);
   await untilError(task, /another partition or topic has written it/);
   expect(await fixture.server.documents('newer')).toEqual({ a: { n: 2 } });
+});
+
+it('tells a repeated record from one whose key another topic of the index has', async () => {
+  const numbered = (keys: string): Pair[] => [...keys].map((key, n) => [key, { n }]);
+  await fixture.deliver('left', routedTo('both'), numbered('aab'));
+  await fixture.deliver('right', routedTo('both'), numbered('cdc'));
+  for (const size of ['1', '9']) {
+    const settings = { ...routedTo('both'), topics: 'left,right', 'consumer.override.max.poll.records': size };
+    await using repeating = await fixture.start(`again-${size}`, settings);
+    const progress = async () =>
+      repeating.status()?.trace ??
+      (await fixture.cluster.client.admin().listGroupOffsets(`connect-again-${size}`)).map(({ offset }) => offset);
+    await expect.poll(progress, patiently).toEqual([3n, 3n]);
+  }
+  await using task = await fixture.startSink('middle', routedTo('both'), numbered('bxyz'));
+  await untilError(task, /offset 0 of middle-0 would be skipped.*another partition or topic/);
 });
 
 it('stops if a key has moved to a new partition, until versions are off', async () => {
@@ -154,6 +170,8 @@ it('does not overwrite a large value with its placeholder', async () => {
   expect(await fixture.server.documents('texts')).toEqual({ a: { n: 2, text, after: { text } }, b: { n: 3 } });
   expect(fixture.worker.logs().match(/is left out/g)).toHaveLength(1);
   expect(await fixture.deliver('whole', {}, changes)).toEqual(['a', 'b']);
+  expect(await fixture.deliver('deleted', withHeader('__naru.deleted', placeholder), changes)).toEqual([]);
+  expect(await fixture.server.documents('deleted')).toEqual({ a: { n: 2, after: {} }, b: { n: 3 } });
 });
 
 it('does not compare the offsets of a new topic with the versions of the old one', async () => {

@@ -13,6 +13,7 @@ import type { SearchConfig } from './settings.ts';
 export interface Action {
   readonly record: SinkRecord;
   readonly index: string;
+  readonly id: string;
   readonly lines: string;
   readonly fields?: unknown;
   /** Whether the document lacks values that the server is expected to have. */
@@ -53,10 +54,11 @@ export function actionOf(
   const isVersioned = config['external.version.enable'] && !isUpsert && !ignoresKey;
   const version = isVersioned ? { version: offset, version_type: 'external_gte' } : {};
   const target = jsonText({ _index: index, _id: id, ...version });
-  if (record.value === null) return { record, index, lines: `{"delete":${target}}\n` };
+  if (record.value === null) return { record, index, id, lines: `{"delete":${target}}\n` };
   if (record.value instanceof Uint8Array && !isUtf8(record.value))
     onLoss('bytes that are not UTF-8 would be replaced: correct their producer');
-  const fields = documentOf(record.value);
+  const whole = { ...record, value: documentOf(record.value) };
+  const fields = (isUpsert && !ignoresKey ? whole : unavailable.withoutDeleted(whole)).value as Fields;
   if (ignoresKey) unavailable.refuse(fields, 'leave unavailable.value.placeholder empty to write it');
   const isPartial = !ignoresKey && unavailable.find(fields) !== undefined;
   if (isPartial && !isUpsert) unavailable.refuse(fields, 'set write.method=upsert');
@@ -66,7 +68,7 @@ export function actionOf(
   const lines = isUpsert
     ? `{"update":${target}}\n{"doc":${document},"doc_as_upsert":true}\n`
     : `{"index":${target}}\n${document}\n`;
-  return { record, index, lines, fields: written, isPartial };
+  return { record, index, id, lines, fields: written, isPartial };
 }
 
 /** Refuses names that the server would read as a pattern, a list or an expression, or that are reserved for itself. */

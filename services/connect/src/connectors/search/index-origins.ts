@@ -2,12 +2,17 @@ import { TopicAuthorizationError } from '@naru/client';
 import type { AssignedPartition, TaskContext } from '../../api/connector.ts';
 import { ConnectError } from '../../api/errors.ts';
 import type { Action } from './documents.ts';
+import { keysAt } from './logged-keys.ts';
 import type { Refusal, SearchClient } from './search-client.ts';
 
 /** A transform that routes by time creates new indexes without end. */
 export const indexesMax = 10_000;
 
+const idKey = (topic: string): string => `naru_topic_id:${topic}`;
 const partitionsKey = (topic: string): string => `naru_partitions:${topic}`;
+
+const placeOf = ({ index, record: { origin } }: Action): string => `${index} ${origin.topic} ${origin.partition}`;
+const documentOf = (action: Action): string => `${placeOf(action)} ${action.id}`;
 
 /** Notes the ids and sizes of topics in their indexes. Versions and ids that are made of offsets fit only one log. */
 export class IndexOrigins {
@@ -30,14 +35,15 @@ export class IndexOrigins {
   /** Throws if an index was filled from an earlier topic. A new index exists only after the actions are written. */
   async check(actions: readonly Action[], areWritten: boolean): Promise<void> {
     if (this.#checked.size >= indexesMax) this.#checked.clear();
-    const missing = new Set<string>();
+    const open = new Set<string>();
     for (const { index, record } of actions) {
       const { topic } = record.origin;
-      if (this.#checked.get(index)?.has(topic) || missing.has(index)) continue;
+      if (this.#checked.get(index)?.has(topic) || open.has(`${index} ${topic}`)) continue;
       const isNoted = await this.#note(index, topic);
-      if (isNoted || areWritten) this.#checked.set(index, (this.#checked.get(index) ?? new Set<string>()).add(topic));
-      else missing.add(index);
-      if (isNoted || !areWritten) continue;
+      const isSettled = isNoted || (isNoted === false && areWritten);
+      if (isSettled) this.#checked.set(index, (this.#checked.get(index) ?? new Set<string>()).add(topic));
+      else open.add(`${index} ${topic}`);
+      if (isNoted || !isSettled) continue;
       this.#context.log.warn(
         { index, topic },
         "the topic's id cannot be noted in the mapping, so a new topic would not be noticed",
@@ -45,27 +51,41 @@ export class IndexOrigins {
     }
   }
 
-  /** A repeated record may be older than its document. Throws if the version is the offset of another partition. */
-  async checkOutdated(refusals: readonly Refusal[]): Promise<void> {
-    const places = new Map<string, { readonly ends: readonly bigint[] | undefined; readonly noted: unknown }>();
-    for (const { action, reason } of refusals) {
-      const { index, record } = action;
-      const { topic, partition, offset } = record.origin;
-      const place = places.get(`${index} ${topic}`) ?? {
-        ends: await this.#endsOf(topic),
-        noted: (await this.#client.metaOf(index))?.[partitionsKey(topic)],
-      };
-      places.set(`${index} ${topic}`, place);
-      const { ends, noted = ends?.length } = place;
-      if (ends === undefined) continue;
-      const version = BigInt(/current version \[(\d+)\]/.exec(reason)?.[1] ?? 0);
-      if (noted === ends.length && version < (ends[partition] ?? 0n)) continue;
-      const cause = noted === ends.length ? 'another partition or topic has written it' : 'partitions were added';
-      throw new ConnectError(
-        `the record at offset ${offset} of ${topic}-${partition} would be skipped, because its document in the index ` +
-          `${index} has a higher version and ${cause}: set external.version.enable=false`,
-      );
-    }
+  /** A repeated record may be older than its document. Throws if the version may be the offset of another partition. */
+  async checkOutdated(refusals: readonly Refusal[], actions: readonly Action[]): Promise<void> {
+    const outdated = refusals.filter(({ kind }) => kind === 'outdated');
+    if (outdated.length === 0) return;
+    const last = new Map(actions.map((action) => [documentOf(action), action]));
+    // A later record of the same document replaces an earlier one anyway.
+    const final = outdated.filter(({ action }) => last.get(documentOf(action)) === action);
+    for (const group of Map.groupBy(final, ({ action }) => placeOf(action)).values()) await this.#checkPlace(group);
+  }
+
+  /** The refusals have one index and one partition. */
+  async #checkPlace(refusals: readonly Refusal[]): Promise<void> {
+    const { index, record } = (refusals[0] as Refusal).action;
+    const { topic, partition } = record.origin;
+    const [ends, meta = {}] = [await this.#endsOf(topic), await this.#client.metaOf(index)];
+    if (ends === undefined) return;
+    const hasGrown = (meta[partitionsKey(topic)] ?? ends.length) !== ends.length;
+    const isShared = Object.keys(meta).some((key) => key.startsWith(idKey('')) && key !== idKey(topic));
+    const end = ends[partition] ?? 0n;
+    const pairs = refusals.map(({ action, reason }): [offset: bigint, version: bigint] => [
+      action.record.origin.offset,
+      BigInt(/current version \[(\d+)\]/.exec(reason)?.[1] ?? 0),
+    ]);
+    // The version is from this partition if the record at that offset has the same key.
+    const keys =
+      (hasGrown || isShared) && (await keysAt(this.#context.client, { topic, partition }, pairs.flat(), end));
+    const [offset] =
+      pairs.find(([own, version]) => (keys ? !keys.has(own) || keys.get(own) !== keys.get(version) : version >= end)) ??
+      [];
+    if (offset === undefined) return;
+    const cause = hasGrown ? 'partitions were added' : 'another partition or topic has written it';
+    throw new ConnectError(
+      `the record at offset ${offset} of ${topic}-${partition} would be skipped, because its document in the index ` +
+        `${index} has a higher version and ${cause}: set external.version.enable=false`,
+    );
   }
 
   /** Returns undefined if the worker's client lacks the permissions of the connector's consumer. */
@@ -78,8 +98,9 @@ export class IndexOrigins {
     return ranges?.sort((a, b) => a.partition - b.partition).map(({ high }) => high);
   }
 
-  async #note(index: string, topic: string): Promise<boolean> {
-    const [key, topicId] = [`naru_topic_id:${topic}`, this.#topicIds.get(topic)];
+  /** Returns whether the note is there. It is undefined after writing it, because another task can overwrite it. */
+  async #note(index: string, topic: string): Promise<boolean | undefined> {
+    const [key, topicId] = [idKey(topic), this.#topicIds.get(topic)];
     const meta = topicId === undefined ? undefined : await this.#client.metaOf(index);
     if (meta === undefined) return false;
     if ((meta[key] ?? topicId) !== topicId)
@@ -89,8 +110,8 @@ export class IndexOrigins {
       );
     if (meta[partitionsKey(topic)] !== undefined) return true;
     const count = (await this.#endsOf(topic))?.length;
-    return (
-      (await this.#client.setMeta(index, { ...meta, [key]: topicId, [partitionsKey(topic)]: count })) || key in meta
-    );
+    if (key in meta && count === undefined) return true;
+    const isSet = await this.#client.setMeta(index, { ...meta, [key]: topicId, [partitionsKey(topic)]: count });
+    return isSet ? undefined : key in meta;
   }
 }

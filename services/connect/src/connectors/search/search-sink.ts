@@ -84,7 +84,7 @@ class SearchTask implements KeyedTask {
     const fitting = await this.#withoutFractions(actions, false, invalid);
     const refusals = await this.#client.bulk(fitting);
     await this.#origins?.check(fitting, true);
-    await this.#origins?.checkOutdated(refusals.filter(({ kind }) => kind === 'outdated'));
+    await this.#origins?.checkOutdated(refusals, fitting);
     await this.#withoutFractions(fitting, true, invalid);
     // Reporting can fail the task, so the valid records are written first.
     for (const refusal of refusals) if (!invalid.has(refusal.action.record)) this.#report(refusal);
