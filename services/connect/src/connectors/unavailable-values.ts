@@ -1,10 +1,10 @@
 import type { TaskContext } from '../api/connector.ts';
 import { DataError } from '../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../api/plugin.ts';
-import type { SinkRecord } from '../api/record.ts';
+import type { Header, SinkRecord } from '../api/record.ts';
 import { placeholderTest } from '../data/placeholder.ts';
 import type { Schema } from '../data/schema.ts';
-import { bufferOf, type Fields, isFields, setField } from '../data/values.ts';
+import { type Fields, isFields, setField } from '../data/values.ts';
 import { defaultPlaceholder } from './postgres/settings.ts';
 
 export const unavailableSettings = {
@@ -28,8 +28,10 @@ const marks = [unavailableHeader, deletedHeader];
 function pathOf(value: unknown, isPlaceholder: (value: unknown) => boolean): string | undefined {
   if (!isFields(value)) return undefined;
   for (const name in value) {
-    if (isPlaceholder(value[name])) return name;
-    const inner = pathOf(value[name], isPlaceholder);
+    const one = value[name];
+    if (typeof one === 'number' || one === null) continue;
+    if (isPlaceholder(one)) return name;
+    const inner = typeof one === 'object' && !Array.isArray(one) ? pathOf(one, isPlaceholder) : undefined;
     if (inner !== undefined) return `${name}.${inner}`;
   }
   return undefined;
@@ -61,7 +63,22 @@ function withoutDeleted(record: SinkRecord): SinkRecord {
   return { ...record, ...without(record.value, record.valueSchema, placeholderTest(String(mark.value))) };
 }
 
-const openingBrace = 0x7b;
+const [openingBrace, whole] = [0x7b, 'the record'];
+
+/** Horspool's search, which reads a few bytes of a small record in less time than a call of `Buffer.includes` takes. */
+function searchFor(needle: Buffer): (bytes: Uint8Array) => boolean {
+  const last = needle.length - 1;
+  const steps = new Int32Array(256).fill(needle.length);
+  for (let i = 0; i < last; i++) steps[needle[i]!] = last - i;
+  return (bytes) => {
+    for (let end = last; end < bytes.length; end += steps[bytes[end]!]!) {
+      let same = 0;
+      while (same <= last && bytes[end - same] === needle[last - same]) same++;
+      if (same > last) return true;
+    }
+    return false;
+  };
+}
 
 /**
  * Returns the protection of a sink that does not know placeholders. It throws a `DataError` for a record that has one,
@@ -70,19 +87,20 @@ const openingBrace = 0x7b;
 export function placeholderGuard(text: string): (record: SinkRecord) => SinkRecord {
   const isPlaceholder = placeholderTest(text);
   const quoted = JSON.stringify(text);
-  const bytes = Buffer.from(quoted);
-  const isInJson = (value: unknown): boolean =>
-    typeof value === 'string'
-      ? value.charCodeAt(0) === openingBrace && value.includes(quoted)
-      : value instanceof Uint8Array && value[0] === openingBrace && bufferOf(value).includes(bytes);
+  const isInBytes = searchFor(Buffer.from(quoted));
+  const find = (value: unknown, mark: Header | undefined): string | false | undefined => {
+    if (value instanceof Uint8Array)
+      return (mark !== undefined || (value[0] === openingBrace && isInBytes(value))) && whole;
+    // A transform may have removed the field of a marked record.
+    if (isFields(value)) return pathOf(value, mark ? placeholderTest(String(mark.value)) : isPlaceholder);
+    const isInText = typeof value === 'string' && (value === text || (value[0] === '{' && value.includes(quoted)));
+    return value !== null && (mark !== undefined || isInText) && whole;
+  };
   return (record) => {
     const { headers, value } = record;
     const mark = headers.length === 0 ? undefined : headers.find(({ key }) => marks.includes(key));
     if (mark?.key === deletedHeader) return withoutDeleted(record);
-    // A transform may have removed the field of a marked record.
-    const field = isFields(value)
-      ? pathOf(value, mark ? placeholderTest(String(mark.value)) : isPlaceholder)
-      : value !== null && (mark !== undefined || value === text || isInJson(value)) && 'the record';
+    const field = find(value, mark);
     if (!field) return record;
     throw new DataError(
       `${field} has a placeholder for an unchanged large value that change capture has not read: ${fullIdentity}, and ` +

@@ -32,7 +32,8 @@ export function placeholderTest(text: string): (value: unknown) => boolean {
   const unscaled = BigInt.asIntN(8 * raw.length, BigInt(`0x${raw.toString('hex')}`));
   const digits = BigInt(`0x${Buffer.from(raw).reverse().toString('hex')}`).toString(2);
   const matches = (value: unknown): boolean => {
-    if (typeof value === 'string') return value === text || value === base64 || value.endsWith(digits);
+    if (typeof value === 'string')
+      return value.length >= text.length && (value === text || value === base64 || value.endsWith(digits));
     if (typeof value !== 'object' || value === null) return value === unscaled;
     if (value instanceof Decimal) return value.unscaled === unscaled;
     if (value instanceof Uint8Array) return raw.equals(value);
