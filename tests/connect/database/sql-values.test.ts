@@ -120,6 +120,13 @@ describe('PostgreSQL', () => {
     expect(await rows('SELECT id, v, d::text FROM b_0')).toEqual(['4,19.99,2030-01-31']);
   });
 
+  it('writes text without a schema into a binary column, but not base64', async () => {
+    await sql('CREATE TABLE b_0 (b bytea)');
+    await write(['B88=', '7Q==', 'word', 'a b='].map((b) => row(null, { b })));
+    expect(route.errors).toEqual(Array(2).fill(expect.stringContaining('would get base64')));
+    expect(await rows("SELECT convert_from(b, 'UTF8') FROM b_0")).toEqual(['word', 'a b=']);
+  });
+
   it.for(['America/New_York', 'Asia/Seoul'])('polls and writes local times in %s', async (zone) => {
     await sql(`ALTER DATABASE postgres SET timezone = '${zone}'`);
     await sql(`CREATE TABLE a_0 (id int PRIMARY KEY, v timestamp(3), w timestamp(3)); CREATE TABLE b_0 (id int, v timestamptz, w timestamp);

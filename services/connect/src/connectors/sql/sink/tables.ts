@@ -54,6 +54,9 @@ export const evolveStep = { kind: 'setting', text: 'auto.evolve=true' } as const
 /** In JSON without a schema, bytes are base64 text, and so can decimals be. Dates and times can be bare numbers. */
 const lacksSchema = ({ isEvent, record }: Row): boolean => isEvent && record.valueSchema === undefined;
 const noSchema = 'the change event has no schema';
+/** In other records, text can also stand for its own bytes. Only the padding tells base64 from words and digits. */
+const mayBeBase64 = (row: Row, text: string): boolean =>
+  row.record.valueSchema === undefined && (row.isEvent || (text.length % 4 === 0 && /^[A-Za-z\d+/]+==?$/.test(text)));
 const addSchemas = 'set value.converter.schemas.enable=true for the source and for this sink';
 
 const utcNames = /^(?:(?:Etc\/)?(?:UTC|UCT|GMT|Zulu|Universal)|\+00:00)$/i;
@@ -200,8 +203,8 @@ export class Tables {
       if (cell.column !== undefined) {
         try {
           const isText = typeof cell.given === 'string' && !cell.isUnchanged;
-          if (isText && lacksSchema(row) && /blob|bytea|binary/i.test(cell.column.declared))
-            this.#scope.onLoss(`${noSchema}, so the column ${cell.name} of ${table} would get base64: ${addSchemas}`);
+          if (isText && mayBeBase64(row, cell.given as string) && /blob|bytea|binary/i.test(cell.column.declared))
+            this.#scope.onLoss(`without a schema, the column ${cell.name} of ${table} would get base64: ${addSchemas}`);
           const clause = this.#bind(table, cell, cell.column, scope);
           change ??= clause;
         } catch (error) {
