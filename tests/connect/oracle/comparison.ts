@@ -55,8 +55,18 @@ const postgresEquality: Equality = ({ name, kind, output }, b) => {
   return kind.type.endsWith('[]') ? `${isSame} OR ${isSameJson}` : isSame;
 };
 
+/** Several bits are bytes in a column that the sink has created, and one is a boolean. */
 const mysqlEquality: Equality = ({ name, kind }, b) =>
-  'NDV'.includes(kind.category) ? `a.${name} <=> ${b}` : `CAST(a.${name} AS BINARY) <=> CAST(${b} AS BINARY)`;
+  'ND'.includes(kind.category) || /^bit(?:\(1\))?$/.test(kind.type)
+    ? `a.${name} <=> ${b}`
+    : `CAST(a.${name} AS BINARY) <=> CAST(${b} AS BINARY)`;
+
+/** Without a schema, the sink creates columns of text for bytes and times. The server reads them back. */
+function parsed({ kind: { type } }: Column, b: string, isMysql: boolean): string {
+  if (!isMysql) return type === 'bytea' ? `decode(${b}, 'base64')` : b;
+  if (/^(?:datetime|timestamp)/.test(type)) return `CONVERT_TZ(REPLACE(${b}, 'Z', ''), '+00:00', @@time_zone)`;
+  return /binary|blob|^bit\((?!1\))/.test(type) ? `FROM_BASE64(${b})` : b;
+}
 
 /** Returns the names of the columns of each table that has rows of the copy. */
 async function copiesOf(session: Session, history: History, name: string, isMysql: boolean) {
@@ -89,6 +99,7 @@ export async function differenceOf(
   const text = (sql: string): string => `left(coalesce(CAST(${sql} AS ${isMysql ? 'char' : 'text'}), 'null'), 40)`;
   const ids = [...copies.keys()].map((copy) => `SELECT id FROM ${copy}`);
   const foreign = history.draws.has('shared-copy') ? ` UNION ALL SELECT ${foreignId}, 1` : '';
+  const hasTexts = history.draws.has('schemaless') && !history.draws.has('own-copy');
   const selects = [
     `SELECT concat('the id ', id, CASE WHEN sum(n) > 0 THEN ' is missing' ELSE ' is extra' END) AS text FROM (
       SELECT id, 1 AS n FROM ${name}${foreign}
@@ -103,7 +114,7 @@ export async function differenceOf(
     selects.push(`SELECT concat('the key of the id ', id, ' differs') FROM ${copy} b
       WHERE id <> ${foreignId} AND NOT EXISTS (SELECT 1 FROM ${name} a WHERE ${isPair})`);
     for (const column of columns.filter(({ isSecret }) => !isSecret)) {
-      const b = valueFor(column.name);
+      const b = hasTexts ? parsed(column, valueFor(column.name), isMysql) : valueFor(column.name);
       const label = `${column.name} ${column.kind.type}`.replaceAll("'", '');
       selects.push(`SELECT concat('${label}: ', ${text(`a.${column.name}`)}, ' became ', ${text(b)})
         FROM ${name} a JOIN ${copy} b ON ${isPair}
