@@ -37,7 +37,7 @@ const seeds = faults.map(([, seed]) => seed);
 const options = { timeout: installTimeoutMs };
 
 test.skipIf(!isInHistory(release))('generated histories find the faults of 0.9.1', options, async (context) => {
-  const outcomes = await outcomesOf(context, 15, seeds, { release: checkOutRelease(release) });
+  const outcomes = await outcomesOf(context, 15, seeds, { release: checkOutRelease(release), patienceMs: 30_000 });
   for (const [i, [fault, , pattern]] of faults.entries()) expect.soft(outcomes[i]?.text, fault).toMatch(pattern);
 });
 

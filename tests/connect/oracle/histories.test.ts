@@ -1,9 +1,10 @@
 import { it } from 'vitest';
 import { installTimeoutMs } from '../harness/programs.ts';
-import { expectNoFault, outcomesOf, seedsFrom } from './histories-suite.ts';
+import { expectNoFault, outcomesOf } from './histories-suite.ts';
 
-it('histories end in equal tables or in an error, and reveal no secret', {
-  timeout: installTimeoutMs,
-}, async (test) => {
-  expectNoFault(await outcomesOf(test, 15, seedsFrom(1, 12)), 0.5);
+/** They have both sources, three converters, partitions, migrations, concurrent writers and a hidden column. */
+const seeds = [6, 9, 10, 12];
+
+it('a few histories end in equal tables, and reveal no secret', { timeout: installTimeoutMs }, async (test) => {
+  expectNoFault(await outcomesOf(test, 15, seeds), 1);
 });

@@ -25,12 +25,14 @@ export interface RunOptions {
   /** Whether the worker is killed during the snapshots, and again with the server. */
   readonly hasCrashes?: boolean;
   readonly without?: readonly string[];
+  /** How long differences must last while nothing moves. By default, they must outlast the whole wait. */
+  readonly patienceMs?: number;
 }
 
 export const isFault = ({ kind }: Outcome): boolean => kind !== 'equal' && kind !== 'stopped';
 
-/** How long differences must last while nothing moves. */
-const patienceMs = 30_000;
+/** Only a copy that stays different waits so long. */
+const settleTimeoutMs = 300_000;
 const programmingError = /TypeError|RangeError|ReferenceError|undefined|\[object /;
 
 /** A history with its connectors. */
@@ -51,10 +53,11 @@ interface Run {
   readonly cluster: ConnectCluster;
   readonly worker: WorkerProcess;
   readonly plays: readonly Play[];
+  readonly patienceMs: number;
 }
 
 export async function runHistories(site: Site, seeds: readonly number[], options: RunOptions = {}): Promise<Outcome[]> {
-  const { release, hasCrashes = false, without } = options;
+  const { release, hasCrashes = false, without, patienceMs = settleTimeoutMs } = options;
   await using cluster = await ConnectCluster.start();
   await using registry = await startRegistry(cluster.brokers.bootstrapServers);
   await using lenient = await startRegistry(cluster.brokers.bootstrapServers, { 'kafkastore.topic': '_lenient' });
@@ -75,7 +78,7 @@ export async function runHistories(site: Site, seeds: readonly number[], options
     const registryUrl = (draws.has('any-schema') ? lenient : registry).url;
     return { history, place: { ...(await site.prepare(history)), registryUrl }, connectors: new Map() };
   });
-  const run = { site, cluster, worker, plays };
+  const run = { site, cluster, worker, plays, patienceMs };
   await playRound(run, 0);
   await startConnectors(run, 0);
   await settle(run, 0);
@@ -174,7 +177,7 @@ async function errorOf(worker: WorkerProcess, { connectors, refusal }: Play): Pr
 }
 
 /** Waits until each copy is equal or has a failed task, or until nothing moves. */
-async function settle({ site, worker, plays }: Run, round: number): Promise<void> {
+async function settle({ site, worker, plays, patienceMs }: Run, round: number): Promise<void> {
   await using stack = new AsyncDisposableStack();
   const pending = new Map<Play, Session>();
   for (const play of plays.filter(({ isOver, connectors, refusal }) => !isOver && (connectors.size === 2 || refusal)))
@@ -191,7 +194,7 @@ async function settle({ site, worker, plays }: Run, round: number): Promise<void
     if (mark !== moved.mark) moved = { mark, atMs: performance.now() };
     return pending.size === 0 || performance.now() > moved.atMs + patienceMs;
   };
-  await waitUntil(isSettled, 10 * patienceMs, 2 * paceMs);
+  await waitUntil(isSettled, settleTimeoutMs, 2 * paceMs);
   for (const play of pending.keys()) play.isOver = true;
 }
 

@@ -33,7 +33,7 @@ const outcomes: Outcome[] = [];
 for (let i = 0; i < seeds.length; i += historiesPerRun) {
   await using site = await startSite(Number(values.database) || values.database);
   if (seeds.length === 1) console.log(new History(seeds[0] as number, site.catalog, without).steps.flat().join('\n'));
-  const options = { release, without, hasCrashes: !without.includes('crashes') };
+  const options = { release, without, patienceMs: 30_000, hasCrashes: !without.includes('crashes') };
   for (const outcome of await runHistories(site, seeds.slice(i, i + historiesPerRun), options)) {
     outcomes.push(outcome);
     if (isFault(outcome) || values.verbose) console.log(outcome.text);
