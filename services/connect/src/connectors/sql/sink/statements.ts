@@ -194,7 +194,6 @@ async function writeRun(database: Database, rows: readonly Row[], isExact: boole
   }
   const before = isCounted && mayReplace ? await present(database, rows) : rowsOnly(0);
   await run(insert, values);
-  const added = rowsOnly(rows.length - before.rows);
-  if (!isCounted || added.rows === 0) return added;
-  return { ...plus(negated(before), await present(database, rows)), rows: added.rows };
+  // Until the table has its source's new key, MySQL adds a row even if one with that key is present.
+  return isCounted ? plus(negated(before), await present(database, rows)) : rowsOnly(rows.length);
 }
