@@ -5,7 +5,7 @@ import { captureStage } from './capture-stage.ts';
 import { repairStage } from './repair-stage.ts';
 
 const { stage, query, capture, create } = captureStage();
-const { warnings } = repairStage(stage);
+const { warnings, notes } = repairStage(stage);
 
 it('keeps a copy in Redis through repairs of values, and stops only for stale keys', async ({ skip }) => {
   const started = await ifAvailable(RedisServer.start);
@@ -32,5 +32,14 @@ it('keeps a copy in Redis through repairs of values, and stops only for stale ke
   expect(await warnings('copy')).toEqual([]);
 
   await query('TRUNCATE items; INSERT INTO items VALUES (2)');
-  expect(await stage.failureOf(task)).toContain('cannot remove its stale rows');
+  const [, id = ''] = /--dismiss (\S+)/.exec(String(await stage.failureOf(task))) ?? [];
+  await notes('copy').dismiss(id);
+  await capture('items', source);
+  await stage.start(sink);
+  await untilField(2, 'id');
+  await query('ALTER TABLE items ADD later int DEFAULT 7');
+  await untilField(2, 'later');
+  await query('ALTER TABLE items ADD last int DEFAULT 7');
+  await untilField(2, 'last');
+  await stage.until(async () => (await warnings('copy')).length === 0);
 });

@@ -87,7 +87,8 @@ export class SinkRepairs {
       const standing = standingOf(outcome, repairs[i]);
       this.#ids.set(topic, Math.max(repairId, repairs[i]?.id ?? 0));
       if (grant?.isRepairing) await this.notify(topic, 'repair', `the copy of ${topic} is being repaired`);
-      if (standing === 'unable') await this.#stopForStaleRows(repairs[i]!, task);
+      if (standing === 'unable' && !(await this.#isAccepted(repairs[i]!)))
+        await this.#stopForStaleRows(repairs[i]!, task);
       const message = `records of the repair of ${topic} were deleted before this sink read them`;
       if (standing === 'too-late') await this.stop(topic, { id: 'stale', message, repair: [topic] });
     }
@@ -102,6 +103,14 @@ export class SinkRepairs {
 
   async onRepaired(topic: string): Promise<void> {
     for (const id of ['repair', 'rows']) await this.clear(topic, id);
+  }
+
+  /** A repair of values adds no stale rows to those that an operator has accepted, so that warning stays. */
+  async #isAccepted({ topic, id, removalId = id }: Repair): Promise<boolean> {
+    return (await this.#scope.host.readNotes()).warnings.some((warning) => {
+      const [, own, repairId] = /^copy:([^:]+):(\d+):stale$/.exec(warning.id) ?? [];
+      return warning.isDismissed && own === topic && Number(repairId) >= removalId;
+    });
   }
 
   async #stopForStaleRows({ topic, isShared }: Repair, { copyOf, stepsForRepairs: steps }: KeyedTask): Promise<void> {
@@ -157,11 +166,12 @@ export class SinkRepairs {
       plan: { subscription },
     } = this.#scope;
     for (const [id, { topic }] of this.#stops) if (!id.startsWith(this.#idOf(topic, ''))) this.#stops.delete(id);
-    for (const { id } of (await context.warnings?.list()) ?? []) {
+    for (const { id, isDismissed } of (await this.#scope.host.readNotes()).warnings) {
       const [, topic, repairId] = /^copy:([^:]+):(\d+):/.exec(id) ?? [];
       if (topic === undefined) continue;
       const isRead = subscription instanceof RegExp ? subscription.test(topic) : subscription.includes(topic);
-      if (isRead && Number(repairId) >= (this.#ids.get(topic) ?? 0)) this.#raised.add(id);
+      const removalId = isDismissed && id.endsWith(':stale') && this.#announced.get(topic)?.removalId;
+      if (isRead && Number(repairId) >= (removalId || (this.#ids.get(topic) ?? 0))) this.#raised.add(id);
       else {
         this.#raised.delete(id);
         await context.warnings?.clear(id);
