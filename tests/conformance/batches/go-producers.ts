@@ -12,7 +12,8 @@ import { startApacheBroker } from '../on-kafka/apache-broker.ts';
 import type { OwnSuite } from '../suite.ts';
 
 const packages = ['github.com/segmentio/kafka-go@v0.4.51', 'github.com/Shopify/sarama@v1.38.1'];
-const settings = { 'log.retention.check.interval.ms': '500' };
+/** Only a retention that is set goes by the records' timestamps alone. */
+const settings = { 'log.retention.check.interval.ms': '500', 'log.retention.hours': '168' };
 const day = 24 * 60;
 
 /** The minutes by which the records of a batch are ahead of the clock. */
