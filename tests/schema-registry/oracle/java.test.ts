@@ -116,10 +116,16 @@ function compile<T extends SchemaType>(type: T, text: string, settings = exact) 
   });
 }
 
+/** Java reads bytes as a string by replacing those that are not UTF-8. Naru must refuse them. */
+function unlessGarbled(read: Outcome, written: Outcome): Outcome {
+  const [after = 0, before = 0] = [read, written].map((one) => JSON.stringify(one).split('\uFFFD').length);
+  return after > before ? { error: 'replaced bytes' } : read;
+}
+
 async function exchange(context: unknown, { samples }: Response, writer: Format, evolve: Format['decode']) {
   const items = samples.map(({ payload, written, read }) => {
     compare('Java writes', context, written, () => writer.decode(Buffer.from(payload, 'hex')));
-    compare('a later version reads', context, read, () => evolve(Buffer.from(payload, 'hex')));
+    compare('a later version reads', context, unlessGarbled(read, written), () => evolve(Buffer.from(payload, 'hex')));
     try {
       return Buffer.from(writer.encode(revived(written.value))).toString('hex');
     } catch (error) {
