@@ -1,4 +1,5 @@
 import { TopicAuthorizationError } from '@naru/client';
+import { groupBy } from '@naru/runtime';
 import type { AssignedPartition, TaskContext } from '../../api/connector.ts';
 import { ConnectError } from '../../api/errors.ts';
 import type { Action } from './documents.ts';
@@ -58,7 +59,7 @@ export class IndexOrigins {
     const last = new Map(actions.map((action) => [documentOf(action), action]));
     // A later record of the same document replaces an earlier one anyway.
     const final = outdated.filter(({ action }) => last.get(documentOf(action)) === action);
-    for (const group of Map.groupBy(final, ({ action }) => placeOf(action)).values()) await this.#checkPlace(group);
+    for (const group of groupBy(final, ({ action }) => placeOf(action)).values()) await this.#checkPlace(group);
   }
 
   /** The refusals have one index and one partition. */

@@ -1,4 +1,5 @@
 import type { ClientLogger } from '@naru/client';
+import { groupBy } from '@naru/runtime';
 import type { KeyedHost } from '../../../api/keyed-sink.ts';
 import { quoteTable, type TableName, type ValueType } from '../database.ts';
 import { type Census, censusOf, censusSql, keysOf, plus } from './census.ts';
@@ -127,7 +128,7 @@ export class Copies {
 
   /** It must be part of the transaction that has written the rows. The order of the ids prevents deadlocks. */
   async count(growth: readonly Growth[]): Promise<void> {
-    const changes = Map.groupBy(growth, ([id]) => id);
+    const changes = groupBy(growth, ([id]) => id);
     for (const id of [...changes.keys()].sort())
       await this.reshape(id, ({ rows = 0, checksum }) =>
         changes.get(id)!.reduce<Census>((census, [, change]) => plus(census, change), { rows, checksum }),
