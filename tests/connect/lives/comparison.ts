@@ -21,7 +21,9 @@ function copiedValue(column: Column, { product }: Target): string {
   const text = `(copied ->> ${literal(column.name)})`;
   if (column.isArray)
     return `CASE WHEN ${text} ^@ '[' THEN ARRAY(SELECT json_array_elements_text(${text}::json)) ELSE ${text}::text[] END`;
-  return product === 'MySQL' && column.base === 'interval' ? `(${text} || ' microseconds')` : text;
+  // An earlier release has written intervals as microseconds.
+  const isDuration = product === 'MySQL' && column.base === 'interval';
+  return isDuration ? `regexp_replace(${text}, '^-?[0-9]+$', '\\& microseconds')` : text;
 }
 
 /** Returns a row that only the source has and one that only the copy has, or undefined if the tables are equal. */

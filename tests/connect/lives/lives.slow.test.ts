@@ -69,6 +69,10 @@ it.for(targetProducts)(
         message: expect.stringMatching(/^t: the \w+ alone has/m),
       });
     }
-    await playNext(false);
+    // The faults have made the test another writer, whose rows only a requested repair deletes.
+    expect((await results.next()).value).toMatchObject({
+      outcome: 'repaired',
+      details: [expect.stringContaining('another writer')],
+    });
   },
 );
