@@ -1,4 +1,4 @@
-// Without a schema, a date in a key is text. Earlier releases wrote a number, and the key must not change its partition.
+// Without a schema, a date in a key is text. Earlier releases wrote a number, and the key must keep its partition.
 import { source } from '@naru/connect';
 import { afterAll, describe, expect, it } from 'vitest';
 import { struct } from '../../../services/connect/src/converters/testing/samples.ts';

@@ -1,12 +1,12 @@
 import type { Admin, Client, ConsumerRecord, TopicPartition } from '@naru/client';
 import { ConnectError } from '../api/errors.ts';
 import { partitionKey } from '../api/partition-key.ts';
+import { Cursor, consumerSettings } from '../connectors/cursor.ts';
 import { existingTopics, offsetsAt } from '../connectors/mirror/flow.ts';
 import { deletionCommand } from '../connectors/mirror/group-problems.ts';
 import { isCompacted } from '../connectors/mirror/target-limits.ts';
 import { settingsOf } from '../connectors/mirror/topic-sync.ts';
 import { type ClusterOptions, Patience } from './comparison.ts';
-import { Cursor, consumerSettings } from './cursor.ts';
 import { committed } from './groups.ts';
 import { describeRecords, differingPart, digestOf } from './partition-pair.ts';
 import { checkTwoClusters } from './selected-topics.ts';

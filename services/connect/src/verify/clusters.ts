@@ -1,9 +1,9 @@
 import type { Admin, Client, ConfigEntry, TopicPartition } from '@naru/client';
+import { Cursor, consumerSettings } from '../connectors/cursor.ts';
 import { existingTopics, offsetsAt } from '../connectors/mirror/flow.ts';
 import { keepsLess, retentionSettings } from '../connectors/mirror/retention.ts';
 import { settingsOf } from '../connectors/mirror/topic-sync.ts';
 import { type ClusterOptions, type Findings, Patience } from './comparison.ts';
-import { Cursor, consumerSettings } from './cursor.ts';
 import { GroupComparison } from './groups.ts';
 import { compareLatestValues } from './latest-values.ts';
 import type { PartitionPair } from './partition-pair.ts';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { ConsumerRecord } from '@naru/client';
+import type { Cursor } from '../connectors/cursor.ts';
 import { excerpt, type Findings, type Patience } from './comparison.ts';
-import type { Cursor } from './cursor.ts';
 
 /** A committed offset in the source. The comparison of the records finds the equivalent offsets of the copy. */
 export interface Mark {

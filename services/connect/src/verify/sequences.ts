@@ -1,6 +1,6 @@
 import type { ConsumerRecord } from '@naru/client';
+import type { Cursor } from '../connectors/cursor.ts';
 import { runsMax } from '../connectors/mirror/offset-map.ts';
-import type { Cursor } from './cursor.ts';
 import { describeRecords, differingPart, digestOf, type PartitionPair } from './partition-pair.ts';
 
 /** A gap of any length is bridged if the other side continues within this number of records. */

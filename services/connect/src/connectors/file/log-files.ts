@@ -1,11 +1,10 @@
 import { basename, dirname, join, resolve } from 'node:path';
-import type { SourceContext } from '../../api/connector.ts';
 import { ConnectError } from '../../api/errors.ts';
 import { javaPattern } from '../../data/java-regex.ts';
 import { fileGaps, reportUnreadable } from './file-gaps.ts';
 import { type FileStats, isForbidden, isSameInode, statsOf } from './file-stats.ts';
 import { type Entry, hasIdentityOf, identityOf, isOwn, type Ledger, newEntry, rotatedMax, shorten } from './ledger.ts';
-import type { SplitConfig } from './lines.ts';
+import type { LogContext } from './log-context.ts';
 import { listRotated, type RotatedFile, targetOf } from './rotated-files.ts';
 import { familyOf, kinshipOf, shapeOf, uncompressed } from './rotated-names.ts';
 import { checkSimilar, search } from './search.ts';
@@ -17,14 +16,6 @@ import { type FileOffset, TextFile } from './text-file.ts';
 const clockDifferenceMs = 3_600_000;
 /** A directory that never comes to rest must not stop the task. */
 const repetitionsMax = 10;
-
-interface LogConfig extends SplitConfig {
-  readonly 'rotate.directory': string | undefined;
-  readonly 'rotate.file.pattern': string | undefined;
-  readonly 'rotate.wait.ms': number;
-}
-
-export type LogContext = Pick<SourceContext<LogConfig>, 'config' | 'log' | 'clock' | 'warnings' | 'errors'>;
 
 /** Keeps a ledger in step with the files on the disk, and opens those that have something to read. */
 export class LogFiles {

@@ -3,7 +3,7 @@
 import { basename, dirname, join, parse } from 'node:path';
 import { fileGaps } from './file-gaps.ts';
 import { type FileStats, unlessAbsent, versionOf } from './file-stats.ts';
-import type { LogContext } from './log-files.ts';
+import type { LogContext } from './log-context.ts';
 import { fileAt, type RotatedFile } from './rotated-files.ts';
 import { numberInSeries, uncompressed } from './rotated-names.ts';
 import { TextFile } from './text-file.ts';

@@ -62,7 +62,7 @@ export interface Exposed {
 const isNear = (a: string, b: string): boolean =>
   a === b || isSlip(a, b) || (a.length > 4 && misspelled(a, [b]) !== undefined);
 
-/** Returns what an exclusion that spells out a missing table may mean instead. An entry in parentheses means nothing. */
+/** Returns what an exclusion that spells out a missing table may mean instead. Entries in parentheses are exempt. */
 export function meantBy(entry: Entry, tables: readonly Exposed[]): string | undefined {
   const literal = literalOf(entry).replace(/^(?:\(\?i\))?\^?|\$$/g, '');
   const [, schema, spelled] = /^([^.(]+)\.\(?([^.()*+?[\]{}\\]+)\)?(?:\.(?![*+?{])|$)/.exec(literal) ?? [];

@@ -1,5 +1,5 @@
 import type { Client, TopicPartition } from '@naru/client';
-import { Cursor, consumerSettings } from '../../verify/cursor.ts';
+import { Cursor, consumerSettings } from '../cursor.ts';
 
 /** Returns the keys at these offsets in base64. An offset without a record or without a key is missing. */
 export async function keysAt(

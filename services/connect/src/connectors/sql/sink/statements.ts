@@ -91,7 +91,7 @@ function binder(dialect: Dialect, isExact: boolean) {
 
 const keyOf = ({ keys }: Row): TableColumn[] => keys.map(({ column }) => column!);
 
-/** Describes the stored rows that have the keys of these. A statement itself tells neither their keys nor which are new. */
+/** Describes the stored rows that have the keys of these. A statement itself does not tell which are new. */
 async function present(database: Database, rows: readonly Row[]): Promise<Census> {
   const { dialect } = database;
   const { table, keys } = rows[0]!;
@@ -124,6 +124,20 @@ function missingRow({ action, cells }: Row, table: string): MissingRowError {
   );
 }
 
+/** Deletes one of the rows that have all these values. */
+async function deleteKeyless({ dialect, run }: Database, row: Row, isExact: boolean): Promise<Census> {
+  const table = quoteTable(dialect, row.table);
+  const { values, mark, same } = binder(dialect, isExact);
+  const identical = (cell: Cell): string => {
+    if (cell.given === null) return `${dialect.quote(cell.name)} IS NULL`;
+    return cell.isRounded ? same(cell) : dialect.identical(cell.column!, mark(cell));
+  };
+  const condition = dialect.whereFirst(table, row.cells.map(identical).join(' AND '));
+  const deleted = await run(`DELETE FROM ${table} ${condition}`, values);
+  if (deleted === 0 && isExact) throw missingRow(row, table);
+  return rowsOnly(-deleted);
+}
+
 /** Returns the change of the table's rows, which is right only if they belong to a copy. */
 async function writeRun(database: Database, rows: readonly Row[], isExact: boolean): Promise<Census> {
   const { dialect, run, select } = database;
@@ -147,16 +161,7 @@ async function writeRun(database: Database, rows: readonly Row[], isExact: boole
       `the key of the record is only a part of the primary key of ${table}, and matches ${count} rows`,
     );
   };
-  if (action === 'delete' && first.isKeyless) {
-    const identical = (cell: Cell): string => {
-      if (cell.given === null) return `${dialect.quote(cell.name)} IS NULL`;
-      return cell.isRounded ? same(cell) : dialect.identical(cell.column!, mark(cell));
-    };
-    const condition = dialect.whereFirst(table, cells.map(identical).join(' AND '));
-    const deleted = await run(`DELETE FROM ${table} ${condition}`, values);
-    if (deleted === 0 && isExact) throw missingRow(first, table);
-    return rowsOnly(-deleted);
-  }
+  if (action === 'delete' && first.isKeyless) return deleteKeyless(database, first, isExact);
   if (action === 'truncate') return rowsOnly(-(await run(`DELETE FROM ${table}`)));
   if (action === 'delete') {
     const doomed = `${table} ${where()}`;

@@ -82,7 +82,7 @@ export class Tally {
     return this.#recount;
   }
 
-  /** Returns whether the fields have changed. After too many rows, the window has all, so that its count reports them. */
+  /** Returns whether the fields have changed. After a surplus, the window covers all rows, so its count reports it. */
   endRecount({ total, rows }: Recount): boolean {
     this.#recount = undefined;
     if (rows > total) [this.after, this.rows] = [this.#from, this.#total];

@@ -2,7 +2,7 @@ import type { Consumer, ConsumerRecord, TopicPartition } from '@naru/client';
 import { ConnectError } from '../api/errors.ts';
 
 const pollMs = 100;
-/** A partition that has no leader must not make the comparison wait without end. */
+/** A partition that has no leader must not make its reader wait without end. */
 const emptyPollsMax = 600;
 
 export const consumerSettings = {
