@@ -52,6 +52,10 @@ export function isSameInode(a: FileStats, b: FileStats | undefined): boolean {
   return a.ino === b?.ino && a.dev === b.dev;
 }
 
+export function byTimes(a: FileStats, b: FileStats): number {
+  return a.mtimeMs - b.mtimeMs || a.birthtimeMs - b.birthtimeMs;
+}
+
 /** Returns a text that changes whenever the file does. */
 export function versionOf({ ino, size, ctimeMs }: FileStats): string {
   return `${ino} ${size} ${ctimeMs}`;

@@ -2,13 +2,13 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { ConnectError } from '../../api/errors.ts';
 import { javaPattern } from '../../data/java-regex.ts';
 import { fileGaps, reportUnreadable } from './file-gaps.ts';
-import { type FileStats, isForbidden, isSameInode, statsOf } from './file-stats.ts';
+import { byTimes, type FileStats, isForbidden, isSameInode, statsOf } from './file-stats.ts';
 import { type Entry, hasIdentityOf, identityOf, isOwn, type Ledger, newEntry, rotatedMax, shorten } from './ledger.ts';
 import type { LogContext } from './log-context.ts';
 import { listRotated, type RotatedFile, targetOf } from './rotated-files.ts';
-import { familyOf, kinshipOf, shapeOf, uncompressed } from './rotated-names.ts';
+import { familyOf, kinshipOf, numberOf, shapeOf, uncompressed } from './rotated-names.ts';
 import { checkSimilar, search } from './search.ts';
-import { isRefuted, numberOf, Series } from './series.ts';
+import { isRefuted, Series } from './series.ts';
 import { type Listing, type Match, openFile, Survey, truncationDelayMaxMs } from './survey.ts';
 import { type FileOffset, TextFile } from './text-file.ts';
 
@@ -139,10 +139,12 @@ export class LogFiles {
     }
     const series = await this.series.of(path, filesOf(listing));
     for (const file of series) if (file.isDoubtful) this.#found.add(file.path);
-    // In a tick of the file system's clock, a logger can fill one file and begin the next.
+    // In a tick of the file system's clock, a logger can fill several files. Their numbers then give the order.
+    const isRenamed = !first && [...ledger.rotated, ledger.log].some((entry) => isOwn(entry) && isNumbered(entry));
+    const rankOf = (file: RotatedFile): number => numberOf(file.path, path) || (isRenamed ? Infinity : 0);
     const newest = series
       .filter(({ format }) => format === 'plain')
-      .sort(({ stats: a }, { stats: b }) => a.mtimeMs - b.mtimeMs || a.birthtimeMs - b.birthtimeMs)
+      .sort((a, b) => byTimes(a.stats, b.stats) || rankOf(a) - rankOf(b))
       .at(-1);
     // A logger that renames its files has the youngest one at the path, or is about to create it.
     const isRenaming = (listing.log?.stats.birthtimeMs ?? 0) > (newest?.stats.birthtimeMs ?? 0) && !first;
@@ -167,6 +169,7 @@ export class LogFiles {
       own: isContinued ? [...own, path, log.path] : own.filter((one) => !linked.includes(familyOf(one, path))),
       directory: this.#context.config['rotate.directory'],
       pattern: this.#pattern,
+      isContinued,
     };
     return {
       path,

@@ -46,6 +46,8 @@ export interface Whereabouts {
   readonly directory: string | undefined;
   /** Matches the names of further rotated files. */
   readonly pattern: RegExp | undefined;
+  /** Whether the log continues in numbered files, which count upwards. */
+  readonly isContinued: boolean;
 }
 
 /** Returns the file that a path leads to through symbolic links. */
@@ -114,7 +116,7 @@ export async function listRotated(where: Whereabouts, log: FileStats | undefined
     for (const found of near) if (familyOf(found, where.log) === family) names.set(found, false);
   }
   const files = (await statAll(names, log)).map((file) => ({ ...file, isUnusual: !usual.has(file.path) }));
-  return inOrder(files, where.log, basename(last) === basename(path) ? undefined : shapeOf(last));
+  return inOrder(files, where, basename(last) === basename(path) ? undefined : shapeOf(last));
 }
 
 async function statAll(names: ReadonlyMap<string, boolean>, log: FileStats | undefined): Promise<RotatedFile[]> {
@@ -131,7 +133,11 @@ async function statAll(names: ReadonlyMap<string, boolean>, log: FileStats | und
 }
 
 /** Names give the best order, because a late writer can make an old file the last one to be modified. */
-function inOrder(files: RotatedFile[], log: string, linkedShape: string | undefined): RotatedFile[] {
+function inOrder(
+  files: RotatedFile[],
+  { log, isContinued }: Whereabouts,
+  linkedShape: string | undefined,
+): RotatedFile[] {
   files.sort((a, b) => a.stats.mtimeMs - b.stats.mtimeMs || byNumbers(a.path, b.path));
   const keyOf = ({ path, shape }: RotatedFile): string => (shape === linkedShape ? shape : familyOf(path, log));
   const families = new Map(files.map((file): [string, RotatedFile[]] => [keyOf(file), []]));
@@ -145,7 +151,8 @@ function inOrder(files: RotatedFile[], log: string, linkedShape: string | undefi
     group.sort((a, b) => byNumbers(a.path, b.path));
     const [lowest, highest] = [group[0], group.at(-1)] as [RotatedFile, RotatedFile];
     // Most programs give the highest number to the oldest file, but some count upwards.
-    if (lowest.shape !== linkedShape && !hasDate(lowest.path) && !isOlder(lowest, highest)) group.reverse();
+    const isUpwards = isContinued ? !isOlder(highest, lowest) : isOlder(lowest, highest);
+    if (lowest.shape !== linkedShape && !hasDate(lowest.path) && !isUpwards) group.reverse();
   }
   return files.map((file) => families.get(keyOf(file))?.shift() as RotatedFile);
 }

@@ -56,6 +56,10 @@ export function numberInSeries(name: string, log: string): number | undefined {
   return Number.isInteger(number) && number > 0 && name === `${stem}${number}${ext}` ? number : undefined;
 }
 
+export function numberOf(path: string, log: string): number | undefined {
+  return dirname(path) === dirname(log) ? numberInSeries(uncompressed(basename(path)), basename(log)) : undefined;
+}
+
 /** The files of one rotation scheme differ only in numbers, months and weekdays outside of the log's own name. */
 export function familyOf(path: string, log: string): string {
   return aroundStem(path, log, (text) =>

@@ -1,5 +1,6 @@
 // Cases that the schedules of `npm run sim:rotation` do not generate.
 import * as fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -314,6 +315,46 @@ it.each(['renamed', 'copied', 'compressed'])('takes backups for read when the lo
   else await write('app.log.1.gz', gzipSync(bytes));
   fs.writeFileSync(at('app.log'), 'new\n');
   expect([await run(300_000), await run(), gaps]).toEqual([['line 7', 'new'], [], []]);
+});
+
+/** Replaces the clock of the file system. Returns a function that writes a file at a second of the last hour. */
+async function controlTimes(): Promise<(second: number, name: string, text: string) => void> {
+  const startNs = BigInt(Date.now() - 3_600_000) * 1_000_000n;
+  const times = new Map<bigint, Pick<fs.BigIntStats, 'birthtimeNs' | 'mtimeNs' | 'ctimeNs'>>();
+  await using handle = await fs.promises.open(directory);
+  for (const owner of [fs.promises, Object.getPrototypeOf(handle)]) {
+    const { stat } = owner;
+    owner.stat = async function (...given: unknown[]) {
+      const stats = await stat.apply(this, given);
+      return Object.assign(stats, times.get(stats.ino));
+    };
+    onTestFinished(() => {
+      owner.stat = stat;
+      syncBuiltinESMExports();
+    });
+  }
+  syncBuiltinESMExports();
+  return (second, name, text) => {
+    append(name, text);
+    const { ino } = fs.statSync(at(name), { bigint: true });
+    const nowNs = startNs + BigInt(second * 1_000) * 1_000_000n;
+    times.set(ino, { birthtimeNs: times.get(ino)?.birthtimeNs ?? nowNs, mtimeNs: nowNs, ctimeNs: nowNs });
+  };
+}
+
+describe('files that a logger fills in one tick of the clock', () => {
+  it.each([
+    [0, 0, 0, 0],
+    [0, 0, 0, 0.004],
+    [0, 0.004, 0.004, 0.008],
+    [0, 0.004, 0.004, 0.004],
+  ])('are read in the order of their numbers (%d, %d, %d, %d)', async (...seconds) => {
+    const writeAt = await controlTimes();
+    writeAt(0, 'app.log', 'info: 0\n');
+    expect(await run()).toEqual(['info: 0']);
+    for (const number of [1, 2, 3]) writeAt(seconds[number] as number, `app${number}.log`, `info: ${number}\n`);
+    expect([await run(6_000), await run(6_000), gaps]).toEqual([['info: 1', 'info: 2', 'info: 3'], [], []]);
+  });
 });
 
 describe('a numbered file beside the log', () => {

@@ -1,11 +1,11 @@
 // Some loggers leave a full `app.log` in place, and continue in `app1.log` and `app2.log`. Other programs give such
 // names to unrelated logs.
-import { basename, dirname, join, parse } from 'node:path';
+import { join, parse } from 'node:path';
 import { fileGaps } from './file-gaps.ts';
 import { type FileStats, unlessAbsent, versionOf } from './file-stats.ts';
 import type { LogContext } from './log-context.ts';
 import { fileAt, type RotatedFile } from './rotated-files.ts';
-import { numberInSeries, uncompressed } from './rotated-names.ts';
+import { numberOf } from './rotated-names.ts';
 import { TextFile } from './text-file.ts';
 
 /** A logger creates the next file as soon as one is full. */
@@ -97,10 +97,6 @@ export class Series {
     if (this.#quiet.version !== versionOf(stats)) this.#quiet = { version: versionOf(stats), sinceMs: nowMs };
     return Math.max(nowMs - this.#quiet.sinceMs, clock.wallMs() - stats.mtimeMs);
   }
-}
-
-export function numberOf(path: string, log: string): number | undefined {
-  return dirname(path) === dirname(log) ? numberInSeries(uncompressed(basename(path)), basename(log)) : undefined;
 }
 
 /** Whether the log is written beside its only numbered file, which therefore is another log. */

@@ -3,7 +3,7 @@ import { GzipFile } from './gzip-file.ts';
 import { type Entry, hasIdentityOf, isOwn, type Ledger } from './ledger.ts';
 import type { SplitConfig } from './lines.ts';
 import type { RotatedFile } from './rotated-files.ts';
-import { familyOf, hasDate, shapeOf, uncompressed } from './rotated-names.ts';
+import { familyOf, hasDate, numberOf, shapeOf, uncompressed } from './rotated-names.ts';
 import { type FileOffset, headBytes, type LineFile, TextFile } from './text-file.ts';
 
 /** The longest time between the copy of a log and its truncation. */
@@ -216,6 +216,7 @@ export class Survey {
     const { log } = this.#ledger;
     const isKept = this.matches.get(log)?.kind === 'same';
     for (const file of this.unread) {
+      if (this.#continuesLog(file)) continue;
       const { size, mtimeMs, birthtimeMs } = file.stats;
       // Without the log, only the times and the first bytes show that a file is a backup of what was read.
       const isDuringLog = log.birthtimeMs > 0 && birthtimeMs > log.birthtimeMs && mtimeMs <= log.mtimeMs;
@@ -225,6 +226,15 @@ export class Survey {
       this.old.push(file);
       this.#unclaimed.delete(file);
     }
+  }
+
+  /** Whether a file follows the followed one in a series. Its times may be equal to those of that file. */
+  #continuesLog({ path, stats }: RotatedFile): boolean {
+    const { log } = this.#ledger;
+    const [own = Infinity, number = 0, last = 0] = [log.path, path, this.log?.path ?? ''].map((one) =>
+      numberOf(one, this.#path),
+    );
+    return own < number && number < last && stats.mtimeMs >= log.mtimeMs;
   }
 
   /** Whether a file of a kind that the ledger does not know is older than what the task has seen of the log. */
