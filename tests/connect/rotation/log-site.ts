@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -73,9 +74,9 @@ export class LogSite {
 
   /** Copies the log as an operator does. */
   async backUp(): Promise<void> {
-    await delay(5);
+    await this.#nextTick();
     fs.copyFileSync(this.path, `${this.path}.${20310101 + this.#backups++}`);
-    await delay(5);
+    await this.#nextTick();
   }
 
   write(text: string, generation = this.generation): void {
@@ -97,8 +98,7 @@ export class LogSite {
   async rotate(betweenCopyAndTruncation?: () => Promise<void>): Promise<void> {
     const { method, keep, hasHeader, logger } = this.#layout;
     this.#isRotating = true;
-    // Like a run of logrotate, this takes longer than a tick of the file system's clock.
-    if (method === 'link' || logger) await delay(5);
+    await this.#nextTick();
     if (method === 'link') fs.rmSync(this.#linked(this.generation - keep), { force: true });
     else if (logger) this.#rotateAs(logger);
     else await this.#runLogrotate(betweenCopyAndTruncation ? 'copy' : method);
@@ -132,6 +132,27 @@ export class LogSite {
     fs.rmSync(this.directory, { recursive: true });
   }
 
+  /** Waits until new files get later times. No fixed delay does that, because the ticks of a busy machine are late. */
+  async #nextTick(): Promise<void> {
+    const probe = join(this.directory, 'clock');
+    const now = async (): Promise<bigint> => {
+      fs.rmSync(probe, { force: true });
+      fs.writeFileSync(probe, '');
+      return (await stat(probe, { bigint: true })).mtimeNs;
+    };
+    const startNs = await now();
+    do await delay(2);
+    while ((await now()) <= startNs);
+  }
+
+  /** This logger begins a file directly after the last line of the full one, however long the test has stalled. */
+  #hideStall(next: string): void {
+    const suffix = this.#layout.compression === 'compress' ? '.gz' : '';
+    const full = join(this.#olddir, loggerNames.winston(this.generation - 1) + suffix);
+    const { birthtimeMs } = fs.statSync(next);
+    if (birthtimeMs - fs.statSync(full).mtimeMs > 500) fs.utimesSync(full, 0, (birthtimeMs - 1) / 1_000);
+  }
+
   #linked(generation: number): string {
     return join(this.directory, `logs/old/part${generation + 8}.txt`);
   }
@@ -141,6 +162,7 @@ export class LogSite {
     const path = logger === 'winston' ? join(this.directory, 'logs', loggerNames.winston(this.generation)) : this.path;
     const file = method === 'link' ? this.#linked(this.generation) : path;
     this.#descriptors.set(this.generation, fs.openSync(file, appends ? 'a' : 'w'));
+    if (logger === 'winston' && this.generation > 0) this.#hideStall(file);
     if (hasHeader) this.write(`${header}\n`);
     if (method !== 'link') return;
     fs.symlinkSync(file, `${this.path}.new`);

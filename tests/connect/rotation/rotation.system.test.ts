@@ -13,5 +13,5 @@ const seeds = [...Array.from({ length: 40 }, (_, index) => index + 1), 44, 2_006
 
 test.each(seeds)('FileStreamSource passes schedule %i', async (seed) => {
   const { violations, transcript } = await runSchedule(seed, await loadFileSource(), logrotate);
-  expect(violations, transcript.join('\n')).toEqual([]);
+  expect(violations, [violations[0], ...transcript].join('\n')).toEqual([]);
 });
