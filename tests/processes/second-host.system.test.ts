@@ -158,14 +158,7 @@ describe.skipIf(probe.status !== 0)('a second host without credentials', { timeo
     const { admitted } = await tryFromSecond({ listeners: [`${host}:9092`], coordinators, urls: [] });
     expect(admitted.toSorted()).toEqual(coordinators);
 
-    // A broker with data opens its logs without a coordinator.
     await broker.stop();
-    await coordinator.stop();
-    const late = expect(broker.start()).rejects.toThrow(refusal);
-    await expect.poll(() => onFirst('ss', '-Hltn'), { timeout: 30_000 }).toContain(':9093');
-    await coordinator.start();
-    await late;
-
     await coordinator.stop();
     await coordinator.start(undefined, { 'listen.host': '127.0.0.1' });
     await broker.start();

@@ -37,7 +37,7 @@ import { type BrokerContext, Failure } from './start/broker-context.ts';
 import { type BrokerLinks, linkBrokers } from './start/broker-links.ts';
 import { type Cluster, clusterIdOf, coordinatorSessions, prepareMembership } from './start/cluster.ts';
 import { type Control, prepareController } from './start/controller.ts';
-import { coordinatorPortsCheck } from './start/coordinator-ports.ts';
+import { checkCoordinatorPorts } from './start/coordinator-ports.ts';
 import { coordinatorAccessOf } from './start/coordinator-runtime.ts';
 import { coordinateGroups } from './start/groups.ts';
 import { prepareActivity } from './start/history.ts';
@@ -128,7 +128,6 @@ export async function createBroker(
     runtime: watched,
     audit: openAuditLog({ runtime: watched, config, logger, parts }),
     ...coordinatorAccess,
-    checkCoordinatorPorts: coordinatorPortsCheck(runtime, config),
     config,
     dynamic,
     ...openBudget(watched, config, dynamic, load),
@@ -142,6 +141,7 @@ export async function createBroker(
     parts,
     late,
   };
+  observeResources(context);
   try {
     return await start(context, logThreshold);
   } catch (error) {
@@ -159,8 +159,8 @@ async function start(context: BrokerContext, logThreshold: LogThreshold | undefi
   // The HTTP port opens first, because the metrics show why a startup is slow.
   const http = await openHttpPort(context, links, logThreshold);
   const sessions = coordinatorSessions(context);
+  await checkCoordinatorPorts(context, sessions);
   const clusterId = await clusterIdOf(context, sessions);
-  observeResources(context);
   const logs = await openStorage(context, { clusterId, sessions });
   const { listeners, addresses, endpoints, logins } = await bindPorts(context, tls, links.gate);
 

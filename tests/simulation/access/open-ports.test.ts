@@ -112,3 +112,32 @@ test.each([
   await sim.runFor(2 * renewalIntervalMs);
   expect(await openPorts()).toEqual(expected);
 });
+
+test('a broker changes no file before it refuses a local coordinator that starts later', async () => {
+  const sim = createSimulation({ seed: 1 });
+  const host = sim.addNode('b1');
+  const startCoordinator = (listenHost: string) => {
+    const settings = { 'node.id': 1, 'data.dir': '/coordinator', 'listen.host': listenHost };
+    return sim.complete(createCoordinator(host.runtime, parseCoordinatorConfig(settings)));
+  };
+  const config = parseBrokerConfig({
+    'broker.id': 1,
+    'log.dirs': '/data',
+    listeners: 'USERS://b1:9092,BROKERS://127.0.0.1:9093',
+    'listener.security.protocol.map': 'USERS:SASL_PLAINTEXT,BROKERS:PLAINTEXT',
+    'inter.broker.listener.name': 'BROKERS',
+    'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
+    'coordinator.connect': '127.0.0.1:2181',
+  });
+  const files = () => [...host.disk.image()].filter(([path]) => path.startsWith('/data'));
+  const local = await startCoordinator('127.0.0.1');
+  await sim.complete((await sim.complete(createBroker(host.runtime, config))).close());
+  await sim.complete(local.close());
+  const before = files();
+
+  const start = createBroker(host.runtime, config).then(() => 'started', String);
+  await sim.runFor(20_000);
+  await startCoordinator('0.0.0.0');
+  expect(await sim.complete(start)).toMatch(/coordinator .* admits other hosts/);
+  expect(files()).toEqual(before);
+});

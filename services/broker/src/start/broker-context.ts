@@ -28,8 +28,6 @@ import type { RunningParts } from './running-parts.ts';
 export interface BrokerContext extends CoordinatorAccess {
   /** Every part receives the checked clock, unless it asks for `clock.host`. */
   readonly runtime: Runtime & { readonly clock: CheckedClock };
-  /** Called before the logs are opened and, for coordinators that start later, before the broker registers. */
-  readonly checkCoordinatorPorts: () => Promise<void>;
   readonly config: BrokerConfig;
   readonly dynamic: DynamicConfig;
   readonly logger: Logger;

@@ -38,7 +38,6 @@ export function coordinatorSessions({ config, health }: BrokerContext): SessionO
 /** The id in the data directories. If one is new, damaged or different, it comes from the coordinators. */
 export async function clusterIdOf(context: BrokerContext, sessions: SessionOptions): Promise<string> {
   const clusterId = await findClusterId(context, sessions);
-  await context.checkCoordinatorPorts();
   const wanted = context.config['cluster.id'];
   if (wanted && wanted !== clusterId) {
     context.logger.warn(

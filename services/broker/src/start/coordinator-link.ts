@@ -97,7 +97,6 @@ export class CoordinatorLink {
       const session = await openSession(coordinatorRuntime, options, logger);
       let isReady = false;
       try {
-        await this.#context.checkCoordinatorPorts();
         this.#isOutdated = await this.#lacksAnchor(session, known);
         isReady = !this.#isOutdated && (known.generation === 0 || (await this.#reconcile(session, known)));
       } catch (error) {
