@@ -122,7 +122,11 @@ export async function playHostFault(machines: Machines, past: HostPast, { fault,
   await workload.electPreferred(present);
   await workload.write('during');
   await sim.runFor(2 * retentionCheckMs);
+  // A clock that was wrong from the start is corrected by a reboot.
+  const rebooted = fault.clockErrorMs && !fault.isSudden ? victims : [];
+  machines.kill(rebooted);
   setClocks(victims);
+  machines.start(rebooted);
   await sim.runFor(2 * retentionCheckMs);
   await workload.checkRecords();
 

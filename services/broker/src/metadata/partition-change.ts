@@ -93,6 +93,10 @@ export function recordTimelyArrival(before: PartitionState, timelyBelow: number)
   return derive(before, { timelyBelow });
 }
 
+export function recordClockError(before: PartitionState, clockError: PartitionState['clockError']): PartitionState {
+  return derive(before, { clockError });
+}
+
 /** Permits the removal of local records that the object store retains. */
 export function recordOffload(
   before: PartitionState,

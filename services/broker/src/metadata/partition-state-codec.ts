@@ -29,6 +29,7 @@ export function encodePartitionState(state: PartitionState): Uint8Array {
     retained_from: state.retainedFrom,
     tiered_end: state.tieredEnd,
     timely_below: state.timelyBelow,
+    clock_error: state.clockError && { behind_ms: state.clockError.behindMs, seen_ms: state.clockError.seenMs },
     removed: state.removed && Object.fromEntries(state.removed),
   });
 }
@@ -54,6 +55,7 @@ export function decodePartitionState(path: string, data: Uint8Array): PartitionS
     ...(fields.has('retained_from') && { retainedFrom: fields.integer('retained_from', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.has('tiered_end') && { tieredEnd: tieredEndOf(fields.object('tiered_end')) }),
     ...(fields.has('timely_below') && { timelyBelow: fields.integer('timely_below', 0, Number.MAX_SAFE_INTEGER) }),
+    ...(fields.has('clock_error') && { clockError: clockErrorOf(fields.object('clock_error')) }),
     ...(fields.has('removed') && { removed: removedOf(fields.object('removed')) }),
   };
   const ids = [...state.isr, ...state.elr].map((member) => member.brokerId);
@@ -71,6 +73,11 @@ function abandonedEpochsOf(fields: ZnodeFields): EpochRange {
 
 function tieredEndOf(fields: ZnodeFields): PartitionState['tieredEnd'] {
   return { offset: fields.integer('offset', 0, Number.MAX_SAFE_INTEGER), epoch: fields.integer('epoch', -1) };
+}
+
+function clockErrorOf(fields: ZnodeFields): PartitionState['clockError'] {
+  const msOf = (name: string): number => fields.integer(name, 0, Number.MAX_SAFE_INTEGER);
+  return { behindMs: msOf('behind_ms'), seenMs: msOf('seen_ms') };
 }
 
 function removedOf(fields: ZnodeFields): ReadonlyMap<number, number> {

@@ -68,8 +68,16 @@ export interface PartitionState {
    * this, so the default retention would start again when all replicas have been replaced.
    */
   readonly timelyBelow?: number | undefined;
+  /** The error of the clock that has dated the files of the only replica. It must outlast a restart. */
+  readonly clockError?: ClockError | undefined;
   /** The brokers that a reassignment has removed, with the first leader epoch without them (row 58). */
   readonly removed?: ReadonlyMap<number, number> | undefined;
+}
+
+/** The most by which the clock of a host has been behind, and the true time at which it was last seen behind. */
+export interface ClockError {
+  readonly behindMs: number;
+  readonly seenMs: number;
 }
 
 export type EpochRange = readonly [first: number, last: number];

@@ -1,4 +1,5 @@
 import type { Clock } from '@naru/runtime';
+import type { ClockError } from '../metadata/partition-state.ts';
 import { skewMsMax, type TimeBounds, timeBounds } from './core/cleanup-terms.ts';
 
 /** Comparisons vary with the latency of the witnesses. A clock that followed each of them would end delays early. */
@@ -15,8 +16,8 @@ export class CheckedClock implements Clock {
   readonly host: Clock;
   /** Called when the clock is read while it needs a comparison. */
   onDoubt = (): void => {};
-  /** The most by which the clock of the host may have been behind in a comparison, and so has misdated its files. */
-  behindMsMax = 0;
+  /** Set if the clock of the host may have been behind in a comparison, and so has misdated its files. */
+  error: ClockError | undefined;
   #offsets: TimeBounds | undefined;
   #comparedOffsetMs = 0;
   /** The result of the last comparison that left no doubt. */
@@ -92,7 +93,9 @@ export class CheckedClock implements Clock {
     if (offsets === undefined) return;
     this.#comparedOffsetMs = ownMs;
     this.#offsets = offsets;
-    if (offsets.latestMs - ownMs >= skewMsMax) this.behindMsMax = Math.max(this.behindMsMax, offsets.latestMs - ownMs);
+    const behindMs = Math.ceil(offsets.latestMs - ownMs);
+    const seenMs = Math.ceil(offsets.latestMs + this.host.monotonicMs());
+    if (behindMs >= skewMsMax) this.error = { behindMs: Math.max(behindMs, this.error?.behindMs ?? 0), seenMs };
     const isNoise = Math.abs(offsets.earliestMs - (this.#certainOffsetMs ?? Number.POSITIVE_INFINITY)) < noiseMsMax;
     if (!isNoise && offsets.latestMs - offsets.earliestMs < skewMsMax) this.#certainOffsetMs = offsets.earliestMs;
   }

@@ -9,8 +9,8 @@ import { brokersWithout, supports } from '../../metadata/features.ts';
 import { hostsOf } from '../../metadata/hosts.ts';
 import { visibleStart } from '../../metadata/log-start.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
-import { recordTimelyArrival } from '../../metadata/partition-change.ts';
-import { minIsrFor } from '../../metadata/partition-state.ts';
+import { recordClockError, recordTimelyArrival } from '../../metadata/partition-change.ts';
+import { type ClockError, minIsrFor, type PartitionState } from '../../metadata/partition-state.ts';
 import { agreedTerms, type CleanupTerms, skewMsMax } from '../core/cleanup-terms.ts';
 import { unlessUnreachable } from '../tiering/saved-logs.ts';
 import { expiredRemoteEnd, lossyEpochOf } from '../tiering/tiering-rules.ts';
@@ -31,6 +31,9 @@ export interface Expired {
 /** The end of the expired records. See `LogReader.expiredEnd`. */
 type EndAt = (atMs: number, config: LogConfig, fileTimesEnd?: number) => Promise<number>;
 
+/** How often a clock that stays wrong is recorded again. */
+const clockRecordMs = 3_600_000;
+
 const unconfirmedTerms =
   'no other host confirms that they have expired; check the clock and the retention settings of this broker, and that another broker runs';
 const unconfirmedAge =
@@ -44,7 +47,7 @@ export class Expiry {
   readonly #holds: JobHolds;
   /** Records that were committed at a monotonic time, and are therefore at least as old as that. */
   readonly #observed = new WeakMap<PartitionLog, { end: number; atMs: number; truncationsCount: number }>();
-  /** The logs whose `timelyBelow` is being written. */
+  /** The logs whose state is being written. */
   readonly #recording = new WeakSet<PartitionLog>();
 
   constructor(context: GateContext) {
@@ -75,6 +78,7 @@ export class Expiry {
   /** Remote records expire first, and only according to `manifest`. */
   async expiredOf(log: PartitionLog, manifest?: Manifest): Promise<Expired> {
     const { witnesses, image } = this.#options;
+    this.#recordClockError(log);
     const endAt = this.#endsOf(log, manifest);
     const ownMs = Math.max(witnesses.clock.host.wallMs(), witnesses.clock.wallMs());
     const ownEnd = await endAt(ownMs, log.config);
@@ -119,12 +123,32 @@ export class Expiry {
     if (!isRetentionUnset || !policy.includes('delete') || !this.#context.mayChangeState(log)) return;
     const from = Math.max(state?.timelyBelow ?? 0, log.logStartOffset);
     const end = await log.lifecycle.timelyEnd(from, highWatermark, this.#options.witnesses.clock.host.wallMs());
-    if (end === from || this.#context.partitionOf(log)?.state !== state || this.#recording.has(log)) return;
+    if (end === from || this.#context.partitionOf(log)?.state !== state) return;
+    this.#record(log, (before) => recordTimelyArrival(before, end));
+  }
+
+  #recordClockError(log: PartitionLog): void {
+    const { replicas = [], state } = this.#context.partitionOf(log) ?? {};
+    const error = replicas.length === 1 && this.#clockErrorOf(log, this.#options.witnesses.clock.confirmedMs() ?? 0);
+    const { behindMs = 0, seenMs = 0 } = state?.clockError ?? {};
+    if (error && (error.behindMs >= behindMs + skewMsMax || error.seenMs >= seenMs + clockRecordMs))
+      this.#record(log, (before) => recordClockError(before, error));
+  }
+
+  /** Retention does not wait for the coordinators. The next check repeats a failed write. */
+  #record(log: PartitionLog, change: (before: PartitionState) => PartitionState): void {
+    if (this.#recording.has(log)) return;
     this.#recording.add(log);
-    // Not awaited, so that retention does not wait for the coordinators. The next check repeats a failed write.
-    void this.#context
-      .changeState(log, (before) => recordTimelyArrival(before, end))
-      .then(() => this.#recording.delete(log));
+    void this.#context.changeState(log, change).then(() => this.#recording.delete(log));
+  }
+
+  /** An error no longer matters when all that was written during it has expired. */
+  #clockErrorOf(log: PartitionLog, nowMs: number): ClockError | undefined {
+    const fromMs = nowMs - log.config['retention.ms'] - 2 * clockRecordMs;
+    const errors = [this.#options.witnesses.clock.error, this.#context.partitionOf(log)?.state?.clockError];
+    const [one, other = one] = errors.filter((error) => error !== undefined && error.seenMs >= fromMs);
+    if (one === undefined || other === undefined) return undefined;
+    return { behindMs: Math.max(one.behindMs, other.behindMs), seenMs: Math.max(one.seenMs, other.seenMs) };
   }
 
   #endsOf(log: PartitionLog, manifest: Manifest | undefined): EndAt {
@@ -200,10 +224,10 @@ export class Expiry {
 
   /** Nobody can confirm the age of these files, so they count as younger by the largest known error of their clock. */
   async #onlyReplicaEnd(log: PartitionLog, nowMs: number, retentionMs: number): Promise<number> {
-    const { behindMsMax } = this.#options.witnesses.clock;
-    if (behindMsMax === 0) return log.logEndOffset;
+    const error = this.#clockErrorOf(log, nowMs);
+    if (error === undefined) return log.logEndOffset;
     const config = { ...log.config, 'retention.ms': retentionMs };
-    return log.lifecycle.expiredEnd(nowMs - behindMsMax, log.logEndOffset, config);
+    return log.lifecycle.expiredEnd(nowMs - error.behindMs, log.logEndOffset, config);
   }
 
   /** Ends the wait for a witness: the records that this process has itself seen for the whole retention time. */
