@@ -1,5 +1,5 @@
 import type { SourceContext } from '../../api/connector.ts';
-import { DataError } from '../../api/errors.ts';
+import { ConnectError, DataError } from '../../api/errors.ts';
 import type { Gap } from '../../api/warnings.ts';
 
 type Cause = Omit<Gap, 'place'>;
@@ -32,7 +32,10 @@ export const fileGaps = {
   foreign: {
     id: 'foreign-file',
     message: 'lines of another log were sent, because its file seemed to continue this one',
-    steps: manual("Discard their records, and set 'rotate.file.pattern' to 'none'."),
+    steps: manual(
+      "Discard their records, and set 'rotate.file.pattern' to 'none'. If the file does belong to the log, set it to " +
+        'a regular expression for the names of such files instead.',
+    ),
   },
   unreadable: {
     id: 'unreadable-file',
@@ -73,4 +76,11 @@ export function stopOrReport({ errors, warnings }: Reporters, gap: Gap, problem:
 export function reportUnreadable(context: Reporters, place: string, reason: string): void {
   const remedy = "make it readable as plain text or gzip under the same name, or set 'errors.tolerance=all' to skip it";
   stopOrReport(context, { ...fileGaps.unreadable, place: `${place}: ${reason}` }, remedy);
+}
+
+export function doubtAbout(path: string, reason: string): ConnectError {
+  return new ConnectError(
+    `${path} may have lines of the log, because ${reason}: set 'rotate.file.pattern' to a regular expression for ` +
+      "the names of such files to read them, or to 'none' to leave them out",
+  );
 }

@@ -45,7 +45,7 @@ const turnMs = 1_000;
 const awayMs = 3_000;
 /** While the log grows, the directory is listed at this interval even if nothing points to a rotation. */
 const listMs = 60_000;
-/** A log that stands still may have been continued in another file, which is checked at this interval. */
+/** Whether a log that stands still continues in another file, or still does, is checked at this interval. */
 const seriesMs = 2_000;
 
 type Context = Pick<
@@ -122,7 +122,7 @@ class Follower {
       const isStill = stats?.ctimeMs === this.#seen?.ctimeMs;
       this.#seen = stats;
       this.#lookedMs = clock.monotonicMs();
-      if (isStill && this.#lookedMs - this.#seriesCheckedMs >= seriesMs) {
+      if ((isStill || current !== this.#path) && this.#lookedMs - this.#seriesCheckedMs >= seriesMs) {
         this.#seriesCheckedMs = this.#lookedMs;
         this.#needsUpdate ||= await this.#files.series.mayBegin(this.#path, stats);
       }

@@ -1,14 +1,14 @@
 import { basename, dirname, join, resolve } from 'node:path';
 import { ConnectError } from '../../api/errors.ts';
 import { javaPattern } from '../../data/java-regex.ts';
-import { fileGaps, reportUnreadable } from './file-gaps.ts';
+import { doubtAbout, fileGaps, reportUnreadable } from './file-gaps.ts';
 import { byTimes, type FileStats, isForbidden, isSameInode, statsOf } from './file-stats.ts';
 import { type Entry, hasIdentityOf, identityOf, isOwn, type Ledger, newEntry, rotatedMax, shorten } from './ledger.ts';
 import type { LogContext } from './log-context.ts';
 import { listRotated, type RotatedFile, targetOf } from './rotated-files.ts';
 import { familyOf, kinshipOf, numberOf, shapeOf, uncompressed } from './rotated-names.ts';
 import { checkSimilar, search } from './search.ts';
-import { isRefuted, Series } from './series.ts';
+import { isRefuted, Series, successorOf } from './series.ts';
 import { type Listing, type Match, openFile, Survey, truncationDelayMaxMs } from './survey.ts';
 import { type FileOffset, TextFile } from './text-file.ts';
 
@@ -105,6 +105,8 @@ export class LogFiles {
       const sinceMs = Math.min(log.mtimeMs || Infinity, ...lost.map(({ mtimeMs }) => mtimeMs - truncationDelayMaxMs));
       found.push(...(await search(path, lost, hasNoTrace ? sinceMs : undefined, this.#context.config)));
     }
+    const isGone = survey.log === undefined && lost.includes(log) && found.length === 0;
+    if (isGone && !this.#pattern) found.push(...(await successorOf(log, path, rotated)));
     for (const entry of lost) entry.isSought = true;
     const certain = new Set([...rotated.filter((file) => !file.isDoubtful), survey.log].map((file) => file?.path));
     const others = found.filter((one) => !certain.has(one));
@@ -129,14 +131,8 @@ export class LogFiles {
     this.current = this.#path;
     if (listing.log !== undefined && listing.log.path !== path) return listing;
     const first = ledger.rotated.find((entry) => listing.log && hasIdentityOf(entry, listing.log.stats));
-    if (first && isNumbered(ledger.log) && !this.#pattern && isRefuted(path, filesOf(listing))) {
-      const { path: other, offset } = ledger.log;
-      if (offset?.position)
-        this.#context.warnings?.reportGap({ ...fileGaps.foreign, place: `${other}, up to byte ${offset.position}` });
-      await close(ledger.log);
-      [ledger.log, ledger.rotated] = [first, ledger.rotated.filter((entry) => entry !== first)];
+    if (first && isNumbered(ledger.log) && (await this.#returnTo(first, listing)))
       listing = await this.#listAround(this.#path);
-    }
     const series = await this.series.of(path, filesOf(listing));
     for (const file of series) if (file.isDoubtful) this.#found.add(file.path);
     // In a tick of the file system's clock, a logger can fill several files. Their numbers then give the order.
@@ -150,6 +146,23 @@ export class LogFiles {
     const isRenaming = (listing.log?.stats.birthtimeMs ?? 0) > (newest?.stats.birthtimeMs ?? 0) && !first;
     if (newest !== undefined && newest.path !== path && !isRenaming) this.current = newest.path;
     return this.current === this.#path ? listing : await this.#listAround(this.current);
+  }
+
+  /** Leaves the numbered files if the setting or a new line of the log shows that they are other logs. */
+  async #returnTo(first: Entry, { path, log, rotated }: Listing): Promise<boolean> {
+    const { ledger } = this;
+    const numbered = rotated.filter((file) => numberOf(file.path, path));
+    const refuted = numbered.find((file) => log && isRefuted(log.stats, file));
+    if (this.#pattern ? this.#pattern.test(basename(ledger.log.path)) : refuted === undefined) return false;
+    // A logger also returns to its first file if it is restarted with a higher limit.
+    if (refuted && !this.#pattern && numbered.length > 1)
+      throw doubtAbout(refuted.path, `it seemed to continue ${path}, which has now been written again`);
+    const others = [...ledger.rotated, ledger.log].filter((entry) => numberOf(entry.path, path));
+    for (const { path: other, offset } of others.filter((entry) => entry.offset?.position))
+      this.#context.warnings?.reportGap({ ...fileGaps.foreign, place: `${other}, up to byte ${offset?.position}` });
+    for (const entry of others) await close(entry);
+    [ledger.log, ledger.rotated] = [first, ledger.rotated.filter((one) => one !== first && !others.includes(one))];
+    return true;
   }
 
   async #listAround(current: string): Promise<Listing> {

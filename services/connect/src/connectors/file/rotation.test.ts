@@ -31,16 +31,15 @@ const append = (name: string, text: string | Buffer): void => fs.appendFileSync(
 const rename = (from: string, to: string): void => fs.renameSync(at(from), at(to));
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, index) => `${index}`);
 
-/** Starts a task, and returns its values. Whenever it sleeps, the next change happens or the given time passes. */
-async function run(...changes: (number | (() => void))[]): Promise<unknown[]> {
+/** Starts a task, and returns its values. Whenever it sleeps, the next change happens, a time passes, or both. */
+async function run(...changes: (number | (() => unknown))[]): Promise<unknown[]> {
   const defaults = Object.entries(FileStreamSource.config).map(([key, one]) => [key, one.default]);
   const end = new Error('the test has ended');
   let nowMs = 0;
   const sleep = async (): Promise<void> => {
     const change = changes.shift();
     if (change === undefined) throw end;
-    if (typeof change === 'number') nowMs += change;
-    else change();
+    nowMs += Number(typeof change === 'number' ? change : (change() ?? 0));
   };
   const context = {
     config: { ...Object.fromEntries(defaults), file: at('app.log'), ...settings },
@@ -335,10 +334,12 @@ async function controlTimes(): Promise<(second: number, name: string, text: stri
   }
   syncBuiltinESMExports();
   return (second, name, text) => {
+    const isNew = !fs.existsSync(at(name));
     append(name, text);
     const { ino } = fs.statSync(at(name), { bigint: true });
     const nowNs = startNs + BigInt(second * 1_000) * 1_000_000n;
-    times.set(ino, { birthtimeNs: times.get(ino)?.birthtimeNs ?? nowNs, mtimeNs: nowNs, ctimeNs: nowNs });
+    const birthtimeNs = (isNew ? undefined : times.get(ino)?.birthtimeNs) ?? nowNs;
+    times.set(ino, { birthtimeNs, mtimeNs: nowNs, ctimeNs: nowNs });
   };
 }
 
@@ -358,81 +359,144 @@ describe('files that a logger fills in one tick of the clock', () => {
 });
 
 describe('a numbered file beside the log', () => {
-  const full = 'x'.repeat(1_000);
+  const full = `info: ${'x'.repeat(1_000)}`;
+  const [belongs, none] = ['app\\d+\\.log', 'none'];
+  const doubt = /app1.log may have lines of the log, because .*'rotate.file.pattern' .* or to 'none'/;
+  let writeAt: Awaited<ReturnType<typeof controlTimes>>;
 
-  it('is not read if the log is written after it was begun', async () => {
-    await write('app.log', `${full}\n`);
-    await write('app1.log', 'other\n');
-    expect(await run(2_000, () => append('app1.log', 'other\n'))).toEqual([full]);
-    await delay(1_100);
-    append('app.log', 'one\n');
-    expect(await run(() => append('app1.log', 'other\n'), 900_000, 900_000)).toEqual(['one']);
+  beforeEach(async () => {
+    writeAt = await controlTimes();
+    writeAt(1, 'app.log', '');
+    writeAt(10, 'app.log', `${full}\n`);
+    expect(await run()).toEqual([full]);
+  });
+
+  function runWith(pattern: string): Promise<unknown[]> {
+    settings = { 'rotate.file.pattern': pattern };
+    return run(6_000, 300_000, 6_000);
+  }
+
+  async function expectStop(): Promise<void> {
+    for (const _ of ['first start', 'restart']) await expect(run(6_000, 300_000)).rejects.toThrow(doubt);
+  }
+
+  it.each([
+    ['is older', 0, 'info: other'],
+    ['was written at the same time', 5, 'info: other'],
+    ['was begun later and has other lines', 12, 'GET /'],
+  ])('is another log if it %s, however long the log is idle', async (_, second, line) => {
+    writeAt(second, 'app1.log', `${line}\n`);
+    expect([await run(6_000, () => writeAt(900, 'app1.log', `${line}\n`), 900_000), gaps]).toEqual([[], []]);
   });
 
   it('is read if it was written between a file that is gone and the log', async () => {
-    await write('app.log', 'one\n');
-    await run();
     fs.rmSync(at('app.log'));
-    await write('app1.log', 'two\n');
-    await write('app.log', 'three\n');
+    writeAt(11, 'app1.log', 'two\n');
+    writeAt(12, 'app.log', 'three\n');
     expect([await run(), gaps]).toEqual([['two', 'three'], [expect.stringContaining('missing-file')]]);
   });
 
-  it.each(['', full])('is read if it was begun at once and has similar lines (%#)', async (padding) => {
-    await write('app.log', `info: one\nwarn: two${padding}\n`);
-    await write('app1.log', '');
-    const next = () => append('app1.log', 'info: three\n');
-    expect(await run(6_000, next, 6_000, 300_000)).toEqual(['info: one', `warn: two${padding}`, 'info: three']);
-    expect(gaps).toEqual([]);
+  it('is read if it replaces the log at once', async () => {
+    const replace = (): number => {
+      writeAt(20, 'app.log', 'one\n');
+      fs.rmSync(at('app.log'));
+      writeAt(20, 'app1.log', 'two\n');
+      return 2_000;
+    };
+    expect([await run(replace, 2_000), await run(6_000)]).toEqual([['one', 'two'], []]);
   });
 
-  it('is left again if the log was only quiet, and the status names the lines that were sent', async () => {
-    await write('app.log', 'info: one\n');
-    await write('app1.log', 'info: other\n');
-    expect(await run(6_000, 6_000)).toEqual(['info: one', 'info: other']);
-    await delay(1_100);
-    append('app.log', 'two\n');
-    append('app1.log', 'other\n');
-    expect([await run(6_000), await run(6_000)]).toEqual([['two'], []]);
-    expect(gaps).toEqual([expect.stringMatching(/^foreign-file app1.log, up to byte 12$/)]);
+  it.each([
+    [belongs, ['two']],
+    [none, []],
+  ])('stops the task if it replaces the log later, until the pattern is %s', async (pattern, expected) => {
+    writeAt(20, 'app1.log', 'two\n');
+    fs.rmSync(at('app.log'));
+    await expectStop();
+    expect(await runWith(pattern)).toEqual(expected);
   });
 
-  it('is another log if it was begun later and has other lines', async () => {
-    await write('app.log', `info: ${full}\n`);
-    await run();
-    await delay(1_100);
-    append('app1.log', 'GET /\n');
-    expect([await run(6_000, 300_000, 300_000), gaps]).toEqual([[], []]);
+  it('is read if it was begun at once and has similar lines', async () => {
+    writeAt(10, 'app1.log', '');
+    const next = () => writeAt(20, 'app1.log', 'info: two\n');
+    expect([await run(6_000, next, 6_000, 300_000), gaps]).toEqual([['info: two'], []]);
+  });
+
+  describe('that was read', () => {
+    const long = `info: ${'y'.repeat(5_000)}`;
+
+    beforeEach(async () => {
+      writeAt(10, 'app1.log', `${long}\n`);
+      expect(await run(6_000)).toEqual([long]);
+    });
+
+    it('is left within two seconds of a line of the log, and the status names what was sent', async () => {
+      const busy = [1, 2, 3, 4, 5].map((second) => () => {
+        if (second === 1) writeAt(20, 'app.log', 'two\n');
+        writeAt(20 + second, 'app1.log', `${second}\n`);
+        return 1_000;
+      });
+      expect([await run(2_000, ...busy), await run(6_000)]).toEqual([['two', '1'], []]);
+      expect(gaps).toEqual(['foreign-file app1.log, up to byte 5009']);
+    });
+
+    it('is left if the pattern is none', async () => {
+      writeAt(20, 'app1.log', 'other\n');
+      expect([await runWith(none), gaps]).toEqual([[], ['foreign-file app1.log, up to byte 5007']]);
+    });
+
+    it.each([
+      [belongs, ['one', 'three']],
+      [none, ['one']],
+    ])('stops the task if the log is written after its successor, until the pattern is %s', async (pattern, lines) => {
+      writeAt(10.5, 'app2.log', 'info: two\n');
+      expect(await run(6_000)).toEqual(['info: two']);
+      writeAt(20, 'app.log', 'one\n');
+      writeAt(21, 'app2.log', 'three\n');
+      await expectStop();
+      expect([await runWith(pattern), await runWith(pattern)]).toEqual([lines, []]);
+    });
   });
 
   describe.each([
-    ['was begun at once but has other lines', 0, 'GET /'],
-    ['has similar lines but was begun later', 1_100, 'info: two'],
-  ])('that %s', (_, delayMs, line) => {
+    ['was begun at once but has other lines', 10, 'GET /', 'last', 0],
+    ['has similar lines but was begun later', 12, 'info: two', 'info: last', 2],
+  ])('that %s', (_, second, line, last, lag) => {
     beforeEach(async () => {
-      await write('app.log', `info: ${full}\n`);
-      await delay(delayMs);
-      await write('app1.log', `${line}\n`);
-      expect(await run(6_000, 6_000, 300_000)).toEqual([`info: ${full}`]);
+      writeAt(second, 'app1.log', `${line}\n`);
+      expect(await run(6_000, 6_000, 300_000)).toEqual([]);
       expect(new Set(gaps)).toEqual(new Set(['doubtful-file app1.log']));
     });
 
     it.each([
-      ['app\\d+\\.log', [line]],
-      ['none', []],
-    ])('is named in the status until the pattern is %s', async (pattern, expected) => {
-      settings = { 'rotate.file.pattern': pattern };
-      expect([await run(6_000, 300_000), gaps]).toEqual([expected, []]);
+      [belongs, [line, line]],
+      [none, []],
+    ])('stops the task if it keeps growing, until the pattern is %s', async (pattern, expected) => {
+      writeAt(second + 5, 'app1.log', `${line}\n`);
+      await expectStop();
+      expect([await runWith(pattern), gaps]).toEqual([expected, []]);
+    });
+
+    it('stops the task if it has a successor with the same sign', async () => {
+      writeAt(second + lag, 'app2.log', `${last}\n`);
+      await expectStop();
+      expect([await runWith(belongs), gaps]).toEqual([[line, last], []]);
+    });
+
+    it('does not stop the task if it has outgrown the log', async () => {
+      writeAt(900, 'app1.log', `${line}\n`.repeat(500));
+      expect(await run(6_000, 300_000)).toEqual([]);
     });
 
     it('is named in the status until the log is written again', async () => {
-      await delay(1_100);
-      expect([await run(() => append('app.log', 'three\n'), 6_000, 300_000), gaps]).toEqual([['three'], []]);
+      const again = () => writeAt(20, 'app.log', 'three\n');
+      const other = () => writeAt(900, 'app1.log', `${line}\n`);
+      expect([await run(again, other, 6_000, 300_000), gaps]).toEqual([['three'], []]);
     });
 
     it('is read once it is as full as the log, and has a successor', async () => {
-      await write('app1.log', `${full}\n`);
-      await write('app2.log', 'last\n');
+      writeAt(20, 'app1.log', `${full}\n`);
+      writeAt(20, 'app2.log', 'last\n');
       expect([await run(6_000, 6_000), gaps]).toEqual([[line, full, 'last'], []]);
     });
   });

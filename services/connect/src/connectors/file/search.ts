@@ -1,6 +1,6 @@
 // Looks for the files of a log under names that say too little.
 import { basename, dirname, join, parse, relative } from 'node:path';
-import { ConnectError } from '../../api/errors.ts';
+import { doubtAbout } from './file-gaps.ts';
 import { unlessAbsent } from './file-stats.ts';
 import { type Entry, hasIdentityOf } from './ledger.ts';
 import type { SplitConfig } from './lines.ts';
@@ -83,11 +83,4 @@ export async function checkSimilar(log: string, rotated: RotatedFile, files: rea
     if (current === undefined || stats.mtimeMs <= (isCopied ? current.mtimeMs : current.birthtimeMs))
       throw doubtAbout(path, `${log} was rotated to ${rotated.path}, and this file was written next`);
   }
-}
-
-function doubtAbout(path: string, reason: string): ConnectError {
-  return new ConnectError(
-    `${path} may have lines of the log, because ${reason}: set 'rotate.file.pattern' to a regular expression for ` +
-      "the names of such files to read them, or to 'none' to leave them out",
-  );
 }

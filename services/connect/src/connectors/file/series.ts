@@ -1,8 +1,9 @@
 // Some loggers leave a full `app.log` in place, and continue in `app1.log` and `app2.log`. Other programs give such
 // names to unrelated logs.
 import { join, parse } from 'node:path';
-import { fileGaps } from './file-gaps.ts';
+import { doubtAbout, fileGaps } from './file-gaps.ts';
 import { type FileStats, unlessAbsent, versionOf } from './file-stats.ts';
+import type { Entry } from './ledger.ts';
 import type { LogContext } from './log-context.ts';
 import { fileAt, type RotatedFile } from './rotated-files.ts';
 import { numberOf } from './rotated-names.ts';
@@ -16,7 +17,8 @@ const quietMs = 5_000;
 /**
  * Decides whether the numbered files beside a log continue it. A file that was begun after the last line of the one
  * before it does so if two of three signs agree: it was begun at once, its lines are similar, and several full files
- * have similar sizes. A single sign leaves a doubt, which the status shows.
+ * have similar sizes. A single sign leaves a doubt, which the status shows. It stops the task if the files go on to
+ * behave like a series while the log stands still.
  */
 export class Series {
   /** Whether the directory must be listed even though the followed file does not change. */
@@ -53,8 +55,11 @@ export class Series {
     const isContinued = isCertain || handovers > 1 || (handovers > 0 && idleMs >= quietMs);
     this.isWatched = isCertain || signs.some(Boolean);
     if (next && (isContinued || !isOpen)) warnings?.clearGap(fileGaps.doubtful.id);
-    else if (inPlace && next?.stats.size && this.isWatched && idleMs >= Math.max(quietMs, config['rotate.wait.ms']))
+    else if (first && next?.stats.size && this.isWatched && idleMs >= Math.max(quietMs, config['rotate.wait.ms'])) {
+      if (signs.filter(Boolean).length > 1 || (inPlace && isFilling(inPlace.stats, next.stats)))
+        throw doubtAbout(next.path, `${log} has not changed while such files were written`);
       warnings?.reportGap({ ...fileGaps.doubtful, place: next.path });
+    }
     return isContinued ? series : [];
   }
 
@@ -99,12 +104,24 @@ export class Series {
   }
 }
 
-/** Whether the log is written beside its only numbered file, which therefore is another log. */
-export function isRefuted(log: string, files: readonly RotatedFile[]): boolean {
-  const first = files.find(({ path }) => path === log)?.stats;
-  const [next, other] = files.filter(({ path }) => numberOf(path, log));
-  if (first === undefined || next?.format !== 'plain' || other !== undefined) return false;
-  return first.birthtimeMs < next.stats.birthtimeMs && !mayFollow(first, next.stats);
+/** A logger that keeps a single file deletes the log, so only the time tells whether a numbered file continues it. */
+export async function successorOf(gone: Entry, log: string, files: readonly RotatedFile[]): Promise<string[]> {
+  const { mtimeMs } = (await gone.file?.stat()) ?? gone;
+  const next = files.find(({ path, stats }) => numberOf(path, log) && stats.birthtimeMs >= mtimeMs);
+  if (!next?.isDoubtful) return [];
+  if (next.stats.birthtimeMs - mtimeMs <= handoverMs) return [next.path];
+  throw doubtAbout(next.path, `${log} is gone, and this file was begun after its last line`);
+}
+
+/** Whether the log is written beside a numbered file that was begun after it. */
+export function isRefuted(log: FileStats, { format, stats }: RotatedFile): boolean {
+  const isWritten = log.size > 0 && log.mtimeMs > stats.birthtimeMs + handoverMs;
+  return format === 'plain' && log.birthtimeMs <= stats.birthtimeMs && stats.birthtimeMs > 0 && isWritten;
+}
+
+/** Whether a file keeps growing. A logger would have left one that is much larger than the full log. */
+function isFilling(log: FileStats, next: FileStats): boolean {
+  return next.mtimeMs - (next.birthtimeMs || log.mtimeMs) >= quietMs && next.size < 2 * log.size;
 }
 
 function mayFollow(log: FileStats, next: FileStats): boolean {
