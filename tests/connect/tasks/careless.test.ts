@@ -130,9 +130,9 @@ describe('after a transient failure', () => {
     ['has emptied its buffer', 1, 1],
     ['has emptied its buffer', 9, 1],
     ['keeps its buffer', 3, 1],
-    ['keeps its buffer', 9, 2],
+    ['keeps its buffer', 9, 1],
     ['declares that it keeps its buffer', 9, 1],
-    ['fails once after each start', 0, 2],
+    ['declares that it keeps its buffer, and fails once after each start', 0, 1],
     ['stays broken until its next start', 5, 1],
   ])('of flush, a sink that %s loses nothing in %i failures', async (habit, failures, copies) => {
     const written: unknown[] = [];
@@ -159,19 +159,25 @@ describe('after a transient failure', () => {
     expect([await offsets(), task.status()]).toEqual([[10], { state: 'RUNNING' }]);
   });
 
-  it.each([3, 4, 9])('of flush, a sink that skips known offsets loses nothing in %i failures', async (failures) => {
+  const identities = {
+    offsets: ({ origin }: SinkRecord) => origin.offset,
+    values: ({ value }: SinkRecord) => value,
+  };
+
+  it.each([
+    ['offsets', 4],
+    ['values', 3],
+    ['values', 4],
+    ['values', 9],
+  ] as const)('of flush, a sink that skips known %s loses nothing in %i failures', async (kind, failures) => {
     const written: unknown[] = [];
     let left = failures;
     const start = (): SinkTask => {
-      const buffer: unknown[] = [];
-      let last = -1n;
+      const [buffer, seen] = [[] as unknown[], new Set<unknown>()];
       return {
         put(records) {
-          for (const { origin, value } of records) {
-            if (origin.offset <= last) continue;
-            last = origin.offset;
-            buffer.push(value);
-          }
+          for (const record of records)
+            if (seen.size < seen.add(identities[kind](record)).size) buffer.push(record.value);
         },
         flush() {
           const taken = buffer.splice(0);
@@ -183,6 +189,48 @@ describe('after a transient failure', () => {
     const { sim, offsets } = await simulateSink(10, start);
     await sim.runFor(130_000);
     expect([written, await offsets()]).toEqual([numbers(10), [10]]);
+  });
+
+  it.each<[string, (calls: number, ageMs: number, size: number) => boolean]>([
+    ['in its first call', (calls) => calls === 1],
+    ['in its first two calls', (calls) => calls <= 2],
+    ['until it has connected', (_, ageMs, size) => size > 0 && ageMs < 8_000],
+  ])('of flush, a sink that reads offsets advances if it fails %s after each start', async (_, fails) => {
+    const written: unknown[] = [];
+    const start = ({ clock, requestCommit }: SinkContext<unknown>): SinkTask => {
+      const [buffer, startMs] = [[] as unknown[], clock.monotonicMs()];
+      let calls = 0;
+      return {
+        put(records) {
+          buffer.push(...records.map(({ origin }) => String(origin.offset)));
+          requestCommit();
+        },
+        flush() {
+          if (fails(++calls, clock.monotonicMs() - startMs, buffer.length)) throw new RetriableError('not ready');
+          written.push(...buffer.splice(0));
+        },
+      };
+    };
+    const { sim, task, offsets } = await simulateSink(10, start);
+    await sim.runFor(130_000);
+    expect([written, await offsets(), task.status()]).toEqual([numbers(10), [10], { state: 'RUNNING' }]);
+  });
+
+  it('of the first write of every start, nothing is committed, and the status names keepsRecords', async () => {
+    const start = (): SinkTask => {
+      let [size, writes] = [0, 0];
+      return {
+        put(records) {
+          size += records.length;
+        },
+        flush() {
+          if (size > 0 && writes++ === 0) throw new RetriableError('busy');
+        },
+      };
+    };
+    const { sim, task, offsets } = await simulateSink(10, start);
+    await sim.runFor(110_000);
+    expect([await offsets(), task.status()?.trace]).toEqual([[], expect.stringMatching(/busy; .*keepsRecords: true/)]);
   });
 
   it.each(['put', 'idle'])('of %s, a sink that has emptied its buffer loses nothing', async (method) => {

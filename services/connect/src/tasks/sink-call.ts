@@ -79,21 +79,14 @@ export class SinkCall {
 
   /** Reports the first use of each record's value from now on. A call that goes on to further records does not hang. */
   watch(onAdvance: () => void): void {
-    for (const record of this.records) onFirstUse(record, 'value', onAdvance);
+    for (const record of this.records) {
+      const original = record.value;
+      const settle = (value: unknown): unknown => {
+        Reflect.defineProperty(record, 'value', { value, writable: true });
+        onAdvance();
+        return value;
+      };
+      Reflect.defineProperty(record, 'value', { get: () => settle(original), set: settle });
+    }
   }
-
-  /** Reports the first use of each record's offset from now on. */
-  watchOffsets(onUse: () => void): void {
-    for (const origin of this.#origins) onFirstUse(origin, 'offset', onUse);
-  }
-}
-
-function onFirstUse<T extends object>(object: T, field: keyof T, listener: () => void): void {
-  const original = object[field];
-  const settle = (value: unknown): unknown => {
-    Reflect.defineProperty(object, field, { value, writable: true });
-    listener();
-    return value;
-  };
-  Reflect.defineProperty(object, field, { get: () => settle(original), set: settle });
 }

@@ -8,6 +8,7 @@ import { partitionKey } from '../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../api/record.ts';
 import { isOffset, resultOf } from '../plugins/call-results.ts';
 import type { SinkPlan } from '../plugins/plan.ts';
+import { messageOf } from '../plugins/secrets.ts';
 import { connectionOf } from '../worker/task-settings.ts';
 import { interrupted } from './control.ts';
 import { DeadLetters, Origin } from './dead-letters.ts';
@@ -28,12 +29,6 @@ import { recreatedTopic, withTopicIds } from './topics.ts';
 const searchSteps = 500;
 /** Reading the clock costs as much as decoding a small record, so built-in plugins decode this much in between. */
 const [untimedBytesMax, recordCostBytes] = [8_192, 128];
-
-/**
- * Whether a sink that ignores offsets is replaced after this many consecutive failures. It is not replaced every time,
- * because the first `flush` of each new sink may fail.
- */
-const isReplacedAfter = (failures: number): boolean => failures < 4 || failures % 8 === 0;
 
 /** Runs a sink task until it is stopped or fails. */
 export async function runSink(scope: TaskScope<SinkPlan>): Promise<void> {
@@ -61,12 +56,10 @@ class SinkRun {
   #task!: KeyedTask;
   #taskLife = new AbortController();
   #keyed: KeyedDelivery | undefined;
-  /** Whether a failed call may have dropped buffered records. Nothing is committed until they are delivered again. */
-  #isInDoubt = false;
+  /** The error of a call that may have dropped buffered records. Nothing is committed until they arrive again. */
+  #doubt: unknown;
   /** The number of such failures since the sink has last advanced or caught up. */
   #failures = 0;
-  /** Whether this instance of the sink has used an offset after such a failure. It may skip those that it knows. */
-  #knowsOffsets = false;
   /** Until then, each `put` is flushed. A sink whose `put` often fails would otherwise repeat a whole interval. */
   #carefulUntilMs = 0;
   /** Whether a poll has come up empty since the last commit. */
@@ -118,7 +111,6 @@ class SinkRun {
       applyPause: () => this.#reader.applyPause(),
     });
     this.#taskLife = new AbortController();
-    this.#knowsOffsets = false;
     const signal = AbortSignal.any([this.#scope.lifetime.aborted, this.#taskLife.signal]);
     setMaxListeners(0, signal);
     const context: KeyedContext<SinkPlan['config']> = {
@@ -157,13 +149,13 @@ class SinkRun {
     while (!lifetime.isClosing) {
       try {
         const waitMs = Math.min(idleMs, this.#keyed?.pollMs ?? idleMs, this.#commitAtMs - this.#nowMs());
-        await reader.fill(this.#isInDoubt ? 0 : Math.max(1, waitMs));
+        await reader.fill(this.#doubt ? 0 : Math.max(1, waitMs));
         await this.#retrying(() => this.#reportResets());
         // Without a committed offset, the next start would skip the records that arrive until then.
         const starts = startsByTime ? this.#progress.finished(hasNoOffset) : [];
         if (starts.length > 0) await this.#retrying(() => this.#keyed?.claim(starts) ?? this.#commitOffsets(starts));
         if (lifetime.isClosing) return;
-        if (this.#isInDoubt) {
+        if (this.#doubt) {
           await this.#redeliver();
           continue;
         }
@@ -200,7 +192,7 @@ class SinkRun {
       return await this.#resultOf(call(), method);
     } catch (error) {
       if (this.#task.flush === undefined || this.#task.keepsRecords || !this.#progress.hasUnconfirmed) throw error;
-      this.#isInDoubt = true;
+      this.#doubt = error;
       if (method !== 'flush') this.#carefulUntilMs = this.#nowMs() + this.#commitIntervalMs;
       throw error;
     }
@@ -246,7 +238,6 @@ class SinkRun {
     if (lifetime.isClosing) throw interrupted;
     if (this.#keyed) return this.#keyed.write(call.records, ends);
     if (call.records.length === 0) return true;
-    if (this.#failures > 0) call.watchOffsets(() => (this.#knowsOffsets = true));
     const watch = (): void => call.watch(() => this.#consumer.noteActive());
     const timer = environment.runtime.timers.after(this.#pace.intervalMs / 4, watch);
     try {
@@ -374,22 +365,19 @@ class SinkRun {
         return result;
       } catch (error) {
         if (!isRetriable(error)) throw error;
-        await this.#tolerance.backOff(error, this.#isInDoubt ? this.#failures++ : attempt);
-        if (this.#isInDoubt) throw interrupted;
+        if (error !== this.#doubt) await this.#tolerance.backOff(error, attempt);
+        if (this.#doubt) throw interrupted;
       }
     }
   }
 
   /**
-   * It is unknown whether the sink still has the records of a failed call. A new sink has none, so it writes them once.
-   * A sink that remains must first write what it has, so that it does not collect the records during an outage.
+   * It is unknown whether the sink still has the records of a failed call, and whether it would skip them as known.
+   * Only a new sink can therefore confirm them. It starts before the wait, in which it can connect.
    */
   async #redeliver(): Promise<void> {
     const { plan, log, context } = this.#scope;
-    const isReplaced = this.#knowsOffsets || isReplacedAfter(this.#failures);
-    if (!isReplaced) await this.#retrying(() => this.#resultOf(this.#task.flush?.(), 'flush'));
-    if (Number.isInteger(Math.log2(this.#failures || 1)))
-      log.warn({}, 'delivering the records since the last flush again, because the sink does not declare keepsRecords');
+    const cause = this.#doubt;
     const partitions = this.#consumer.assignment();
     // The first unfinished record is known only with the position, which a reset may have removed.
     for (const end of this.#progress.ends.values()) await this.#consumer.position(end);
@@ -397,10 +385,16 @@ class SinkRun {
     await this.#close(partitions, false);
     for (const one of unfinished) this.#consumer.seek(one, one.offset);
     this.#pipeline = await createPipeline(plan, log, context.warnings);
-    if (isReplaced) await this.#stopTask().then(() => this.#startTask());
-    this.#isInDoubt = false;
+    await this.#stopTask();
+    await this.#startTask();
+    this.#doubt = undefined;
     this.#wasIdle = false;
     await this.#open(partitions);
+    // The first flushes of every new sink may fail. Without records, they lose nothing.
+    const flush = async (): Promise<unknown> => this.#resultOf(this.#task.flush?.(), 'flush');
+    for (let left = this.#failures; left > 0; left >>= 1) await flush().catch(() => {});
+    const fix = 'the sink was started again; if its buffer survives failures, give it keepsRecords: true';
+    await this.#tolerance.backOff(new RetriableError(`${messageOf(cause)}; ${fix}`, { cause }), this.#failures++);
   }
 
   /** Finishes the records that the sink has made durable. Its offsets count only as far as it has received records. */
@@ -483,7 +477,7 @@ class SinkRun {
     if (partitions.length === 0) return;
     this.#reader.onRevoked();
     try {
-      if (mayCommit && !this.#isInDoubt) await this.#commit();
+      if (mayCommit && !this.#doubt) await this.#commit();
     } catch (err) {
       if (!isRetriable(err)) throw err;
       this.#scope.log.warn({ err }, 'the sink could not flush; the records since the last commit will be read again');
