@@ -78,6 +78,29 @@ it('tells a repeated record from one whose key another topic of the index has', 
   await untilError(task, /offset 0 of middle-0 would be skipped.*another partition or topic/);
 });
 
+it.each([
+  ['ignored', false, { 'key.ignore': 'true' }, 6],
+  ['missing', false, {}, 4],
+  ['unique', true, {}, 4],
+])('repeats the topics of one index whose keys are %s', async (index, hasKeys, own, count) => {
+  const derived = { transforms: 'key,route', 'transforms.key.type': 'ValueToKey', 'transforms.key.fields': 'id' };
+  const shared = { ...routedTo(index), ...derived, ...own };
+  const numbered = (ids: string): Pair[] => [...ids].map((id, n) => [hasKeys ? `event-${n}` : null, { id, n }]);
+  await fixture.deliver(`${index}-1`, shared, numbered('aab'));
+  await fixture.deliver(`${index}-2`, shared, numbered('cdc'));
+  const documents = await fixture.server.documents(index);
+  const topics = `${index}-1,${index}-2`;
+  await using repeating = await fixture.start(index, { ...shared, topics, 'consumer.override.max.poll.records': 1 });
+  const progress = async () =>
+    repeating.status()?.trace ??
+    (await fixture.cluster.client.admin().listGroupOffsets(`connect-${index}`)).map(({ offset }) => offset);
+  await expect.poll(progress, patiently).toEqual([3n, 3n]);
+  expect([await fixture.server.documents(index), Object.keys(documents).length]).toEqual([documents, count]);
+  if (index === 'ignored') return;
+  await using task = await fixture.startSink(`${index}-3`, shared, numbered('bxyz'));
+  await untilError(task, /offset 0 of \w+-3-0 would be skipped.*another partition or topic/);
+});
+
 it('stops if a key has moved to a new partition, until versions are off', async () => {
   const { client } = fixture.cluster;
   await fixture.deliver(

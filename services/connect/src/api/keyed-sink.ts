@@ -1,5 +1,5 @@
 // What the worker and the built-in sinks that replace rows exchange beyond the public interface.
-import type { TopicPartition } from '@naru/client';
+import type { ConsumerRecord, TopicPartition } from '@naru/client';
 import type { AssignedPartition, SinkContext, SinkTask } from './connector.ts';
 import { ConnectError } from './errors.ts';
 import type { SinkRecord, TopicOffset } from './record.ts';
@@ -96,6 +96,8 @@ export interface KeyedHost {
 export interface KeyedContext<Config> extends SinkContext<Config> {
   /** Missing if the task runs without a worker. */
   readonly host?: KeyedHost;
+  /** Converts and transforms other records than those of `put`, and leaves out the invalid ones. */
+  decode?(raws: readonly ConsumerRecord[]): Promise<SinkRecord[]>;
 }
 
 /** The target has rejected a write, because it has another owner or offset for one of these partitions. */

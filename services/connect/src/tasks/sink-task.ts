@@ -118,6 +118,7 @@ class SinkRun {
       signal,
       clock: taskClock(this.#scope.environment.runtime, signal),
       host: delivery.host,
+      decode: (raws) => this.#decodeApart(raws),
       errors: { report: (record, error) => this.#report(record, error), flush: () => this.#storeLosses() },
       requestCommit: this.#requestCommit,
     };
@@ -328,6 +329,20 @@ class SinkRun {
     if (refusal === undefined) return;
     await this.#commit();
     throw refusal;
+  }
+
+  /** A transform may have state, so the task's own pipeline must not see these records. */
+  async #decodeApart(raws: readonly ConsumerRecord[]): Promise<SinkRecord[]> {
+    const pipeline = await createPipeline(this.#scope.plan);
+    const records: SinkRecord[] = [];
+    for (const raw of raws) {
+      try {
+        records.push(...(await pipeline.decode(raw, new Origin(raw, false))));
+      } catch (failure) {
+        if (failure instanceof StageFailure && isRetriable(failure.error)) throw failure.error;
+      }
+    }
+    return records;
   }
 
   /** Precedes every offset that may pass a skipped record or a gap. */

@@ -1,9 +1,10 @@
 import { TopicAuthorizationError } from '@naru/client';
 import { groupBy } from '@naru/runtime';
-import type { AssignedPartition, TaskContext } from '../../api/connector.ts';
+import type { AssignedPartition } from '../../api/connector.ts';
 import { ConnectError } from '../../api/errors.ts';
+import type { KeyedContext } from '../../api/keyed-sink.ts';
 import type { Action } from './documents.ts';
-import { keysAt } from './logged-keys.ts';
+import { keyAt, keysAt } from './logged-keys.ts';
 import type { Refusal, SearchClient } from './search-client.ts';
 
 /** A transform that routes by time creates new indexes without end. */
@@ -18,12 +19,12 @@ const documentOf = (action: Action): string => `${placeOf(action)} ${action.id}`
 /** Notes the ids and sizes of topics in their indexes. Versions and ids that are made of offsets fit only one log. */
 export class IndexOrigins {
   readonly #client: SearchClient;
-  readonly #context: TaskContext<unknown>;
+  readonly #context: KeyedContext<unknown>;
   readonly #topicIds = new Map<string, string | undefined>();
   /** The topics that were checked, by index. */
   readonly #checked = new Map<string, Set<string>>();
 
-  constructor(client: SearchClient, context: TaskContext<unknown>) {
+  constructor(client: SearchClient, context: KeyedContext<unknown>) {
     this.#client = client;
     this.#context = context;
   }
@@ -71,16 +72,13 @@ export class IndexOrigins {
     const hasGrown = (meta[partitionsKey(topic)] ?? ends.length) !== ends.length;
     const isShared = Object.keys(meta).some((key) => key.startsWith(idKey('')) && key !== idKey(topic));
     const end = ends[partition] ?? 0n;
-    const pairs = refusals.map(({ action, reason }): [offset: bigint, version: bigint] => [
-      action.record.origin.offset,
-      BigInt(/current version \[(\d+)\]/.exec(reason)?.[1] ?? 0),
-    ]);
+    const versionOf = ({ reason }: Refusal): bigint => BigInt(/current version \[(\d+)\]/.exec(reason)?.[1] ?? 0);
     // The version is from this partition if the record at that offset has the same key.
     const keys =
-      (hasGrown || isShared) && (await keysAt(this.#context.client, { topic, partition }, pairs.flat(), end));
-    const [offset] =
-      pairs.find(([own, version]) => (keys ? !keys.has(own) || keys.get(own) !== keys.get(version) : version >= end)) ??
-      [];
+      (hasGrown || isShared) && (await keysAt(this.#context, { topic, partition }, refusals.map(versionOf), end));
+    const offset = refusals.find((one) =>
+      keys ? !keys.has(keyAt(versionOf(one), one.action.record)) : versionOf(one) >= end,
+    )?.action.record.origin.offset;
     if (offset === undefined) return;
     const cause = hasGrown ? 'partitions were added' : 'another partition or topic has written it';
     throw new ConnectError(
