@@ -12,6 +12,7 @@ import type { ColumnTypes } from './column-types.ts';
 import type { Encoder } from './encoder.ts';
 import { Schemas } from './schemas.ts';
 import { type RollingConfig, shortName } from './settings.ts';
+import { timeUnits } from './time-units.ts';
 
 /** An encoded value. The rows of a file have the same encoder. */
 export interface Row {
@@ -48,9 +49,10 @@ export async function loadFormat(config: RollingConfig, isGzipped: boolean, colu
     hasEmptyStructs: name === 'avro',
     doubleFields: config['double.fields'],
   });
-  if (name === 'avro') return withSchemas(await (await import('./avro.ts')).avroFiles(config['avro.codec']), schemas);
+  const formatOf = (create: (schema: Schema) => Promise<Encoder>): Format => withSchemas(create, schemas, columns);
+  if (name === 'avro') return formatOf(await (await import('./avro.ts')).avroFiles(config['avro.codec']));
   if (name === 'parquet')
-    return withSchemas(await (await import('./parquet.ts')).parquetFiles(config['parquet.codec'], onLoss), schemas);
+    return formatOf(await (await import('./parquet.ts')).parquetFiles(config['parquet.codec'], onLoss));
   const encoder: Encoder<Buffer> = {
     extension: `.${{ string: 'txt', bytearray: 'bin' }[name] ?? name}${isGzipped ? '.gz' : ''}`,
     row(value) {
@@ -68,8 +70,8 @@ export async function loadFormat(config: RollingConfig, isGzipped: boolean, colu
 }
 
 /** Returns a format whose files have one schema each. */
-function withSchemas(create: (schema: Schema) => Promise<Encoder>, schemas: Schemas): Format {
-  const encoderOf = bySchema(create);
+function withSchemas(create: (schema: Schema) => Promise<Encoder>, schemas: Schemas, columns?: ColumnTypes): Format {
+  const [encoderOf, withUnits] = [bySchema(create), timeUnits(columns)];
   const encode = async (value: unknown, schema: Schema | DataError): Promise<Row | DataError> => {
     if (schema instanceof DataError) return schema;
     const encoder = await encoderOf(schema).catch(dataError);
@@ -77,7 +79,11 @@ function withSchemas(create: (schema: Schema) => Promise<Encoder>, schemas: Sche
   };
 
   return async (records) => {
-    const described = records.map((record) => ({ record, shared: attempt(() => schemas.of(record)) }));
+    const described = records.map((given) => {
+      const record = attempt(() => withUnits(given));
+      if (record instanceof DataError) return { record: given, shared: record };
+      return { record, shared: attempt(() => schemas.of(record)) };
+    });
     const rows: (Row | DataError)[] = [];
     for (const { record, shared } of described) {
       let row = await encode(record.value, shared instanceof DataError ? shared : shared.schema);

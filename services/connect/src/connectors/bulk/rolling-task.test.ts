@@ -1,14 +1,17 @@
 import { gunzipSync } from 'node:zlib';
 import { defineConfig } from '@naru/config';
+import { Codecs } from '@naru/schema-registry/codecs';
 import avro from 'avsc';
 import fc from 'fast-check';
-import { parquetMetadata, parquetReadObjects } from 'hyparquet';
+import { type ParquetRow, parquetMetadata, parquetReadObjects } from 'hyparquet';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { SinkContext } from '../../api/connector.ts';
 import { consumedValue } from '../../api/consumed-value.ts';
 import { RetriableError } from '../../api/errors.ts';
 import type { SinkRecord } from '../../api/record.ts';
+import { MemoryRegistry } from '../../converters/testing/memory-registry.ts';
 import { Decimal } from '../../data/decimal.ts';
+import { logicalSchemas } from '../../data/schema.ts';
 import { schemaOf } from '../../data/types.ts';
 import { forgetOffsets, RollingTask } from './rolling-task.ts';
 import { type RollingConfig, rollingSettings } from './settings.ts';
@@ -404,5 +407,97 @@ describe('formats', () => {
       expect(rows.length + refused.length).toBe(values.length);
     });
     await fc.assert(property, { numRuns: 40 });
+  });
+});
+
+describe.each(['Parquet', 'Avro'])("Protobuf's times in %s", (format) => {
+  const registry = new MemoryRegistry(
+    'PROTOBUF',
+    `syntax = "proto3"; import "google/protobuf/timestamp.proto"; import "google/type/timeofday.proto";
+    message M { google.protobuf.Timestamp at = 1; google.type.TimeOfDay clock = 2; Span a = 3; repeated Span b = 4; }
+    message Span { google.protobuf.Timestamp end = 1; }`,
+  );
+  const [ms, us, ns] = [123_000_000, 123_456_000, 123_456_789];
+  /** Nanoseconds end in 2262, and the Avro reader at 2^53. */
+  const lastSecond = format === 'Avro' ? 1 : 253_402_300_799;
+  const settings = { 'format.class': format, 'flush.size': 2 };
+
+  /** Each task receives its calls with the nanoseconds of their records. Two records fill a file. */
+  async function deliver(files: Files, tasks: number[][]): Promise<string[]> {
+    const writer = await new Codecs(registry, 'PROTOBUF').writer({ topic: 't', part: 'value' });
+    const all: string[] = [];
+    for (const fractions of tasks) {
+      const [{ task, problems, next }, converter] = [await start(files.store(), settings), registry.converter()];
+      for (const [i, nanos] of fractions.entries()) {
+        const spans = { a: { end: { seconds: lastSecond } }, b: [{ end: { nanos } }, {}] };
+        const data = await converter.toConnect('t', writer.write({ at: { nanos }, clock: { nanos }, ...spans }));
+        await task.put([{ ...recordOf(data.value, next + i), valueSchema: data.schema }]);
+      }
+      await task.flush();
+      all.push(...problems);
+    }
+    return all;
+  }
+
+  /** Returns the unit of `at` in each file, and the counts in its columns. */
+  async function contentOf(files: Files): Promise<{ units: string[]; rows: unknown[] }> {
+    const [units, rows] = [new Set<string>(), [] as ParquetRow[]];
+    for (const bytes of Object.values(files.below())) {
+      if (format === 'Avro') {
+        const parseHook = (schema: unknown) => {
+          units.add(/"timestamp-(\w+)"/.exec(JSON.stringify(schema))?.[1] ?? 'text');
+          return avro.Type.forSchema(schema as never, { wrapUnions: false });
+        };
+        rows.push(...(await new avro.streams.BlockDecoder({ parseHook }).end(bytes).toArray()));
+        continue;
+      }
+      const file = new Uint8Array(bytes).buffer;
+      const { logical_type: type } = parquetMetadata(file).schema[1]!;
+      units.add(type?.type === 'TIMESTAMP' ? type.unit.toLowerCase() : 'millis');
+      const parsers = { timestampFromMilliseconds: Number, timestampFromMicroseconds: Number };
+      rows.push(...(await parquetReadObjects({ file, parsers: { ...parsers, timestampFromNanoseconds: Number } })));
+    }
+    return { units: [...units], rows: rows.map(({ at, clock, b }) => [at, Number(clock), b?.[0]?.end]) };
+  }
+
+  it.each([
+    ['micros', [[ms, us]]],
+    ['micros', [[ms, ms, us, ms]]],
+    [
+      'micros',
+      [
+        [ms, ms],
+        [us, ms],
+        [ms, ms],
+      ],
+    ],
+    ['nanos', [[ms, ns, us, ms]]],
+    [
+      'nanos',
+      [
+        [ns, ms],
+        [ms, us],
+        [ms, ns],
+      ],
+    ],
+  ])('have %s for the fractions %j', async (unit, tasks) => {
+    const files = new Files();
+    expect(await deliver(files, tasks)).toEqual([]);
+    const rows = tasks.flat().map((nanos) => Array(3).fill(unit === 'nanos' ? nanos : nanos / 1_000));
+    expect(await contentOf(files)).toEqual({ units: [unit], rows });
+  });
+
+  it.each([true, false])('keep the milliseconds of earlier files, whose types are stored: %s', async (areStored) => {
+    const files = new Files();
+    const { task } = await start(files.store(), settings);
+    const valueSchema = { type: 'struct', fields: [{ name: 'at', schema: logicalSchemas.timestamp }] } as const;
+    await task.put([0, 1].map((i) => ({ ...recordOf({ at: new Date(123) }, i), valueSchema })));
+    await task.flush();
+    for (const path of files.keys()) if (!areStored && /v\d{16}\.json$/.test(path)) files.delete(path);
+    expect(await deliver(files, [[ms, ms, us, ms, ms]])).toEqual([
+      expect.stringContaining('at of t has the type instant(milliseconds) in earlier files'),
+    ]);
+    const { units, rows } = await contentOf(files);
+    expect([units, rows.map((row) => (row as unknown[])[0])]).toEqual([['millis'], Array(6).fill(123)]);
   });
 });

@@ -8,6 +8,7 @@ import { logicalSchemas, logicalTypes, type Schema, type SchemaType } from '../.
 import { schemaOf, unitNs } from '../../data/types.ts';
 import { int64, isFields, mismatch, placeOf } from '../../data/values.ts';
 import type { ExactDate } from '../registry/adapt.ts';
+import { nanosecondsParameter } from '../registry/annotations.ts';
 import { type Binding, bindSimple } from '../registry/binding.ts';
 
 export const scalars = new Map<string, SchemaType>([
@@ -55,7 +56,7 @@ function time<Parts>(
   const bind: LogicalMessage['bind'] = (path, _, onLoss, isFine) => {
     const { read, write } = bindSimple(schema, path);
     return {
-      schema: isFine && finer ? finer[0] : schema,
+      schema: finer ? { ...(isFine ? finer[0] : schema), parameters: { [nanosecondsParameter]: 'true' } } : schema,
       read(parts) {
         const whole = read(join(parts as Parts)) as Date;
         const { nanos = 0 } = parts as { nanos?: number };

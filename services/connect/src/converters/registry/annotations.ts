@@ -4,6 +4,8 @@ import { type Fields, isFields } from '../../data/values.ts';
 import { annotated, type Binding } from './binding.ts';
 
 export const precisionParameter = 'connect.decimal.precision';
+/** Marks a time whose field can have nanoseconds in other records, whatever the unit of its type. */
+export const nanosecondsParameter = 'naru.time.nanoseconds';
 
 /** Returns the parameters that describe an enum. `marker` depends on the format. */
 export function enumParameters(marker: string, name: string, symbols: [string, unknown][]): Record<string, string> {
