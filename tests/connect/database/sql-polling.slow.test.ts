@@ -5,6 +5,7 @@ import { defineConfig, type Settings } from '@naru/config';
 import mysql from 'mysql2/promise';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { SourceFields } from '../../../services/connect/src/api/record.ts';
+import { readerName } from '../../../services/connect/src/connectors/sql/dialects/postgresql.ts';
 import { SqlSource } from '../../../services/connect/src/connectors/sql/source/source.ts';
 import { ifAvailable, Unavailable } from '../../harness/installed.ts';
 import { installTimeoutMs } from '../harness/programs.ts';
@@ -54,6 +55,12 @@ class Polling {
       this.stop();
       throw error;
     }
+  }
+
+  /** Runs a poll after the longest pause between two counts. */
+  pollLater(): Promise<number[]> {
+    this.aheadMs += 600_000;
+    return this.poll();
   }
 
   async until(ids: readonly number[]): Promise<void> {
@@ -161,8 +168,10 @@ describe.for(products)('polling $product', ({ product, start, types }) => {
     await run('DELETE FROM late WHERE id = 23000', "UPDATE late SET at = '2020-01-01 00:00:00' WHERE id = 23002");
     for (const one of all) for (const _ of range(2)) await one.poll();
     await run("INSERT INTO late (id, at) VALUES (23001, '2013-01-01 00:00:00')");
-    for (const one of all)
+    for (const one of all) {
+      one.aheadMs += 50_000;
       for (const _ of range(2)) await expect(one.poll()).rejects.toThrow(/behind the stored offset.*naru repair poll/);
+    }
   });
 
   it('stops at a row far behind the offset, as from the pool of ids of an idle application', async () => {
@@ -173,7 +182,7 @@ describe.for(products)('polling $product', ({ product, start, types }) => {
     }
     const all = allModes('far');
     const pollOften = async (one: Polling): Promise<void> => {
-      for (const _ of range(4)) await one.poll();
+      for (const _ of range(4)) await one.pollLater();
     };
     for (const one of all) await pollOften(one);
     await run('DELETE FROM far WHERE id < 22100', "UPDATE far SET at = '2020-01-01 00:00:00' WHERE id = 30000");
@@ -185,6 +194,43 @@ describe.for(products)('polling $product', ({ product, start, types }) => {
       await expect(one.poll()).rejects.toThrow('behind the stored offset');
     }
   });
+
+  it('finds a row far behind the offset although the task restarts after each poll', async () => {
+    await create('restless');
+    for (const part of range(6))
+      await run(`INSERT INTO restless (id) VALUES ${range(11_000).map((n) => `(${2 * (11_000 * part + n)})`)}`);
+    const one = polling('restless');
+    await one.poll();
+    await run('INSERT INTO restless (id) VALUES (1)');
+    const restartOften = async (): Promise<void> => {
+      for (const _ of range(4)) {
+        one.stop();
+        await one.poll();
+      }
+    };
+    await expect(restartOften()).rejects.toThrow('behind the stored offset');
+  });
+
+  if (isPostgres)
+    it('reads few rows of an idle table', async () => {
+      await run('CREATE TABLE idle (id int PRIMARY KEY)', 'INSERT INTO idle SELECT generate_series(1, 120000)');
+      await run('VACUUM ANALYZE idle');
+      const one = polling('idle');
+      await one.poll();
+      const polls = 100;
+      for (const _ of range(polls)) {
+        one.aheadMs += 5_000;
+        await one.poll();
+      }
+      one.stop();
+      // A session reports its statistics at the latest when it ends.
+      const sessions = `SELECT FROM pg_stat_activity WHERE application_name ^@ '${readerName}'`;
+      await expect.poll(() => database.query(sessions), { timeout: 20_000 }).toEqual([]);
+      const [read] = await database.query(`SELECT seq_tup_read + idx_tup_read AS count
+        FROM pg_stat_user_tables JOIN pg_stat_user_indexes USING (relid) WHERE relid = 'idle'::regclass`);
+      expect(Number(read?.count)).toBeGreaterThan(120_000);
+      expect(Number(read?.count)).toBeLessThan(120_000 + polls * 6_000);
+    });
 
   it('continues from an offset without a count', async () => {
     await create('resumed');

@@ -20,7 +20,7 @@ const timeMarginMs = 1_000;
 const quietWaitMs = 30_000;
 /** The number of ids that one poll searches for a hole. */
 const consecutiveMax = 100_000;
-/** The number of earlier rows that one poll counts again. */
+/** The number of earlier rows that one part of a recount has. */
 const recountRows = 50_000;
 
 /** The name of a table in offsets and in requests for repairs. It is empty for the query. */
@@ -194,8 +194,7 @@ export class Poller {
       const limit = ms && dialect.time(order.zone.earliestLocalMs(ms - timeMarginMs - Math.ceil(delayMs / 1e3) * 1e3));
       const [key] = Object.values(order.keys);
       const selection = `WHERE ${where.after(start)} AND ${where.key('<', limit)} ORDER BY ${key} DESC LIMIT 1`;
-      const [row] = await select(`SELECT ${key} FROM ${this.#from} ${selection}`, where.values);
-      return row && (order.keys.timestamp ? (row[0] as Key) : this.#idOf(row[0]));
+      return this.#selectKey(order, `SELECT ${key} FROM ${this.#from} ${selection}`, where);
     };
     const nowMs = order.keys.timestamp ? Number((await select(dialect.now)).flat()[0]) * 1_000 : undefined;
     const top = await topBefore(nowMs);
@@ -241,8 +240,9 @@ export class Poller {
 
   /** The stored count makes the task fail again after a restart, until the table is repaired. */
   async *#checkTally(topic: string, order: Order, start: SourceFields, tally: Tally): AsyncGenerator<SourceItem[]> {
-    const { errors, repairs, requestCommit } = this.#context;
+    const { clock, errors, repairs, requestCommit } = this.#context;
     yield* this.#recount(order, start, tally);
+    if (!tally.takeWindowTurn(clock.monotonicMs())) return;
     const rows = await this.#count(order, tally.after, start);
     if (rows === tally.rows) return;
     if (rows > tally.rows) {
@@ -263,17 +263,21 @@ export class Poller {
 
   /** Counts the next part of all rows. One statement for a large table would delay its new rows, or exceed a limit. */
   async *#recount(order: Order, start: SourceFields, tally: Tally): AsyncGenerator<SourceItem[]> {
-    const recount = tally.recount(start);
+    const nowMs = this.#context.clock.monotonicMs();
+    const recount = tally.recount(start, nowMs);
     if (recount === undefined) return;
     const [where, [key]] = [new Conditions(this.#database, order), Object.values(order.keys)];
     const selection = `WHERE ${where.key('>', recount.after)} AND ${where.upTo(recount.end)} ORDER BY ${key}`;
     const sql = `SELECT ${key} FROM ${this.#from} ${selection} LIMIT 1 OFFSET ${recountRows}`;
-    const last = (await this.#database.select(sql, where.values))[0]?.[0] as Key | undefined;
-    recount.rows += await this.#count(order, recount.after, recount.end, last);
-    recount.after = last;
-    if (last !== undefined || !tally.endRecount(recount)) return;
+    const last = await this.#selectKey(order, sql, where);
+    tally.addPart(recount, { rows: await this.#count(order, recount.after, recount.end, last), last }, nowMs);
     this.#offset = { ...this.#offset, ...tally.fields };
     yield [this.#position()];
+  }
+
+  async #selectKey({ keys }: Order, sql: string, { values }: Conditions): Promise<Key | undefined> {
+    const [row] = await this.#database.select(sql, values);
+    return row && (keys.timestamp ? (row[0] as Key) : this.#idOf(row[0]));
   }
 
   /** Counts the rows after a key, up to a position and to another key. */

@@ -1,17 +1,19 @@
 import type { SourceFields } from '../../../api/record.ts';
 import type { Key } from './horizon.ts';
 
-/** The window covers between one and two times this number of rows, which keeps counting them at each poll cheap. */
+/** The window covers between one and two times this number of rows, which keeps counting them cheap. */
 const windowRows = 5_000;
+/** The pause after a count, for each of its rows. It keeps the cost of an idle table near that of its polls. */
+const pauseMsPerRow = 5;
 
-/** A count of all rows that takes several polls. */
+/** A count of all rows in several parts. It is stored in the offset, so that restarts cannot keep it from its end. */
 export interface Recount {
-  /** The offset and the total at its start. */
+  /** The position and the total at its start. */
   readonly end: SourceFields;
   readonly total: number;
   /** It has found `rows` up to the key `after`. */
-  after: Key | undefined;
-  rows: number;
+  readonly after: Key | undefined;
+  readonly rows: number;
 }
 
 /**
@@ -26,7 +28,10 @@ export class Tally {
   /** The same for all rows, which begin where the source or the operator has begun. */
   readonly #from: Key | undefined;
   #total: number;
-  #recount: Recount | undefined;
+  /** The running `Recount` as JSON. */
+  #recount: string | null;
+  #recountDueMs = Number.NEGATIVE_INFINITY;
+  #windowDueMs = Number.NEGATIVE_INFINITY;
   #key: Key | undefined;
   /** The next value of `after`, and the rows since then. */
   #middle: Key | undefined;
@@ -39,6 +44,7 @@ export class Tally {
     this.rows = isValid ? Number(offset.__rows) : 0;
     this.#from = isValid ? ((offset.__from as Key | null) ?? undefined) : key;
     this.#total = isValid ? Number(offset.__total) : 0;
+    this.#recount = isValid ? ((offset.__recount as string | null) ?? null) : null;
     this.#key = key;
     this.#middle = key;
   }
@@ -49,6 +55,7 @@ export class Tally {
       __rows: this.rows,
       __from: this.#from ?? null,
       __total: this.#total,
+      __recount: this.#recount,
       __counted: this.#key ?? null,
     };
   }
@@ -62,6 +69,15 @@ export class Tally {
     this.rows++;
     this.#total++;
     this.#rowsAfterMiddle++;
+    // An update hides a late row from the next count, so a table that changes gets no pause.
+    this.#windowDueMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Returns whether the window is to be counted now, and starts the next pause if so. */
+  takeWindowTurn(nowMs: number): boolean {
+    if (nowMs < this.#windowDueMs) return false;
+    this.#windowDueMs = nowMs + Math.min(this.rows, 2 * windowRows) * pauseMsPerRow;
+    return true;
   }
 
   /** Takes over the database's number for the window. */
@@ -75,18 +91,23 @@ export class Tally {
     [this.#middle, this.#rowsAfterMiddle] = [this.#key, 0];
   }
 
-  /** Returns the running recount or a new one, unless the window has all rows. */
-  recount(end: SourceFields): Recount | undefined {
-    if (this.after === this.#from) return undefined;
-    this.#recount ??= { end, total: this.#total, after: this.#from, rows: 0 };
-    return this.#recount;
+  /** Returns the running recount or a new one, unless it pauses or the window has all rows. */
+  recount({ timestamp, incrementing }: SourceFields, nowMs: number): Recount | undefined {
+    if (this.after === this.#from || nowMs < this.#recountDueMs) return undefined;
+    if (this.#recount !== null) return JSON.parse(this.#recount);
+    return { end: { timestamp, incrementing } as SourceFields, total: this.#total, after: this.#from, rows: 0 };
   }
 
-  /** Returns whether the fields have changed. After a surplus, the window covers all rows, so its count reports it. */
-  endRecount({ total, rows }: Recount): boolean {
-    this.#recount = undefined;
-    if (rows > total) [this.after, this.rows] = [this.#from, this.#total];
-    else this.#total -= total - rows;
-    return rows !== total;
+  /**
+   * Adds a part that ends at the key `last`, or else at the end. After a surplus, the window covers all rows, so its
+   * count reports it.
+   */
+  addPart(recount: Recount, part: { readonly rows: number; readonly last: Key | undefined }, nowMs: number): void {
+    const rows = recount.rows + part.rows;
+    this.#recountDueMs = nowMs + part.rows * pauseMsPerRow;
+    this.#recount = part.last === undefined ? null : JSON.stringify({ ...recount, after: part.last, rows });
+    if (part.last !== undefined) return;
+    if (rows <= recount.total) this.#total -= recount.total - rows;
+    else [this.after, this.rows, this.#windowDueMs] = [this.#from, this.#total, nowMs];
   }
 }
