@@ -4,7 +4,7 @@ import type { PluginConfig, PluginSettings } from '../api/plugin.ts';
 import type { Header, SinkRecord } from '../api/record.ts';
 import { placeholderTest } from '../data/placeholder.ts';
 import type { Schema } from '../data/schema.ts';
-import { type Fields, isFields, setField } from '../data/values.ts';
+import { bufferOf, type Fields, isFields, setField } from '../data/values.ts';
 import { defaultPlaceholder } from './postgres/settings.ts';
 
 export const unavailableSettings = {
@@ -65,29 +65,15 @@ function withoutDeleted(record: SinkRecord): SinkRecord {
 
 const [openingBrace, whole] = [0x7b, 'the record'];
 
-/** Horspool's search, which reads a few bytes of a small record in less time than a call of `Buffer.includes` takes. */
-function searchFor(needle: Buffer): (bytes: Uint8Array) => boolean {
-  const last = needle.length - 1;
-  const steps = new Int32Array(256).fill(needle.length);
-  for (let i = 0; i < last; i++) steps[needle[i]!] = last - i;
-  return (bytes) => {
-    for (let end = last; end < bytes.length; end += steps[bytes[end]!]!) {
-      let same = 0;
-      while (same <= last && bytes[end - same] === needle[last - same]) same++;
-      if (same > last) return true;
-    }
-    return false;
-  };
-}
-
 /**
  * Returns the protection of a sink that does not know placeholders. It throws a `DataError` for a record that has one,
- * whoever has written it. Only a header shows one in a binary format that the converter has not decoded.
+ * from any producer. Only a header shows one in a binary format that the converter has not decoded.
  */
 export function placeholderGuard(text: string): (record: SinkRecord) => SinkRecord {
   const isPlaceholder = placeholderTest(text);
   const quoted = JSON.stringify(text);
-  const isInBytes = searchFor(Buffer.from(quoted));
+  const needle = Buffer.from(quoted);
+  const isInBytes = (bytes: Uint8Array): boolean => bufferOf(bytes).includes(needle);
   const find = (value: unknown, mark: Header | undefined): string | false | undefined => {
     if (value instanceof Uint8Array)
       return (mark !== undefined || (value[0] === openingBrace && isInBytes(value))) && whole;
