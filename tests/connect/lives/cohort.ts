@@ -63,9 +63,11 @@ async function runEarlierRelease({ site, each }: Stage): Promise<void> {
     await database.startConnectors();
     await delay(2 * heartbeatMs);
     await write(database);
+    await database.copy.noteEarlierRelease();
     // That release cannot copy every table, so the first check follows the upgrade.
     await waitUntil(async () => (await database.copy.differences()).size === 0, 5 * heartbeatMs, 1_000);
     await write(database);
+    await database.copy.noteEarlierRelease();
   });
   await site.worker.stop();
   await each(async (database) => database.features.has('upgrade') && migrate(database));

@@ -42,6 +42,7 @@ export class Copy {
   /** The statements, faults and repairs so far. */
   readonly journal: string[] = [];
   readonly #settings: Record<Role, Settings> = { capture: {}, sink: {} };
+  #upgradeXid = 0;
 
   private constructor(site: Site, layout: Layout, target: Target) {
     this.site = site;
@@ -126,6 +127,12 @@ export class Copy {
     await work().finally(() => this.run('COMMIT'));
   }
 
+  /** Notes that an earlier release has captured the transactions so far. */
+  async noteEarlierRelease(): Promise<void> {
+    const { rows } = await (await this.session()).query('SELECT pg_current_xact_id() AS xid');
+    this.#upgradeXid = Number(rows[0].xid);
+  }
+
   /** Writes the journal beside the logs of the servers, if those are kept. */
   keepJournal(): void {
     const { NARU_TEST_LOGS: directory } = process.env;
@@ -139,7 +146,7 @@ export class Copy {
     const session = await this.session();
     const found = new Map<Table, string>();
     for (const table of tables ?? (await readTables(session))) {
-      const difference = await differenceOf(session, table, this.target, table.name);
+      const difference = await differenceOf(session, table, this.target, this.#upgradeXid);
       if (difference !== undefined) found.set(table, difference);
     }
     return found;
