@@ -3,9 +3,10 @@ import { postgresVersions } from '../database/postgres-server.ts';
 import { installTimeoutMs } from '../harness/programs.ts';
 import { expectNoFault, outcomesOf, seedsFrom } from './histories-suite.ts';
 
+/** Whether a history with an obstacle stops can depend on timing, so the seeds must leave a margin of equal ones. */
 const runs = [
   ...postgresVersions.map((product, i) => ({ product, first: 13 + 24 * i, length: 24 })),
-  { product: 'MariaDB', first: 1, length: 12 },
+  { product: 'MariaDB', first: 6, length: 16 },
   { product: 'MySQL', first: 13, length: 12 },
 ];
 
