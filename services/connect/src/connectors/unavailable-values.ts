@@ -72,8 +72,9 @@ const [openingBrace, whole] = [0x7b, 'the record'];
 export function placeholderGuard(text: string): (record: SinkRecord) => SinkRecord {
   const isPlaceholder = placeholderTest(text);
   const quoted = JSON.stringify(text);
-  const needle = Buffer.from(quoted);
-  const isInBytes = (bytes: Uint8Array): boolean => bufferOf(bytes).includes(needle);
+  // A search stops at each occurrence of its first byte, so one without quotes is several times as fast in JSON.
+  const needles = [Buffer.from(quoted.slice(1, -1)), Buffer.from(quoted)];
+  const isInBytes = (bytes: Uint8Array): boolean => needles.every((needle) => bufferOf(bytes).includes(needle));
   const find = (value: unknown, mark: Header | undefined): string | false | undefined => {
     if (value instanceof Uint8Array)
       return (mark !== undefined || (value[0] === openingBrace && isInBytes(value))) && whole;
