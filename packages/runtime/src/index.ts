@@ -1,6 +1,7 @@
 export * from './assert.ts';
 export * from './backoff.ts';
 export * from './batch-queue.ts';
+export * from './binary-search.ts';
 export * from './buffer-pool.ts';
 export * from './clock.ts';
 export * from './descriptors/connection-share.ts';
