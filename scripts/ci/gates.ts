@@ -158,12 +158,12 @@ const release: readonly Stage[] = [
     programs: [...deployChecks, 'ssh'],
     runs: 'paired',
   },
-  ...[1, 2, 3, 4].map((shard) => ({
-    name: `mutants-${shard}`,
+  {
+    name: 'mutants-all',
     description: 'Planted bugs, which the tests must detect',
-    command: `npm run sim:mutants -- --shard ${shard}/4`,
+    command: 'npm run sim:mutants',
     minutesMax: 90,
-  })),
+  },
   seeds(60),
   inBackground('service', 'Every fault of one simulated host', 'npm run sim:service -- --seeds 57 --from 1', 30),
 ];

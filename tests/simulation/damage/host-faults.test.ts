@@ -1,5 +1,5 @@
-// One case of `npm run sim:damage -- --damage whole-host` for each mutant of the rules about hosts. `kept-cases.ts`
-// has other cases.
+// One case of `npm run sim:damage -- --damage whole-host` for each rule about hosts (row 78). `kept-cases.ts` has
+// other cases.
 import { expect, test } from 'vitest';
 import { DamageCases } from './play.ts';
 

@@ -1,4 +1,4 @@
-// The cases of `npm run sim:damage -- --role store` that find mutants: rows 101, 104, 105 and 109.
+// The cases of `npm run sim:damage -- --role store` that guard rows 101, 104, 105 and 109.
 import { expect, test } from 'vitest';
 import { DamageCases } from './play.ts';
 

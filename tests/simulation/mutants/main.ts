@@ -1,8 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { crc32 } from 'node:zlib';
 import {
-  inShard,
   interruptedStatus,
   interruption,
   parseOptions,
@@ -25,10 +23,8 @@ must fail with the mutant and pass without it.
    --guard TEXT       only the mutants whose guard contains this text, such as Q for share groups
    --seeds 100        most seeds to try for a mutant with a workload
    --from 1           first seed
-   --fresh            no effect: all seeds are fresh
    --workers 2        number of mutants to search for at the same time
    --minutes 10       start no new test or seed after this time
-   --shard 2/4        only the second of four parts of the selected mutants
    --list             print all mutants
 npm run sim -- --seed N --mutant NAME --trace shows how a mutant was found, --minimise with how few faults.
 Exit status 1: a mutant was not found or could not be checked. 2: wrong arguments. 130: interrupted.`;
@@ -97,10 +93,8 @@ await runCommand(async () => {
     guard: { type: 'string', default: '' },
     seeds: { type: 'string', default: '100' },
     from: { type: 'string', default: '1' },
-    fresh: { type: 'boolean', default: false },
     workers: { type: 'string', default: '2' },
     minutes: { type: 'string' },
-    shard: { type: 'string' },
     list: { type: 'boolean' },
     help: { type: 'boolean' },
   });
@@ -111,13 +105,10 @@ await runCommand(async () => {
   if (values.help) console.log(usage);
   else if (values.list) list();
   if (values.help || values.list) return 0;
-  if (values.fresh) console.log('--fresh has no effect: all seeds are fresh');
   const wanted = named.filter(({ guard }) => guard.includes(values.guard));
   if (wanted.length === 0) throw new UsageError(`no guard contains '${values.guard}'; --list prints the guards`);
   const signal = interruption();
-  // A new mutant must not move others to a shard whose earlier result a release keeps.
-  const parts = Array.from({ length: 60 }, (_, part) => wanted.filter(({ name }) => crc32(name) % 60 === part));
-  const queue = new TaskQueue(inShard(parts, values.shard).flat(), limitMsOf(values.minutes));
+  const queue = new TaskQueue(wanted, limitMsOf(values.minutes));
   await Promise.all(Array.from({ length: workers }, () => checkWaitingMutants({ seeds, from, queue, signal })));
   const hasPassed = queue.close('mutants');
   return signal.aborted ? interruptedStatus : hasPassed ? 0 : 1;

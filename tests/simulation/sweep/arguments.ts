@@ -10,7 +10,7 @@ npm run sim -- --seed 7 [--trace | --minimise] [--mutant NAME]             play 
                       Seeds above 2000000000 have a share group, above 3000000000 a backup, above 4000000000 scheduled
                       records, above 5000000000 slow hosts, and above 6000000000 the operator's procedures. A sweep
                       of lower seeds adds some of each
-   --kept             the same as --seeds 8. Past faults are kept as tests with mutants, not as seeds
+   --kept             the same as --seeds 8. Past faults are kept as tests, not as seeds
    --minutes 10       start no new seed after this time
    --workers 2        number of processes, default 2
    --transactions all|some
