@@ -6,6 +6,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { cataloguePage } from './generate/catalogue-page.ts';
 import { conditionsPage } from './generate/conditions-page.ts';
 import { connectPages } from './generate/connect-pages.ts';
 import { dashboardFiles } from './generate/dashboards/index.ts';
@@ -51,6 +52,7 @@ const files = new Map([
   ['services/broker/src/config/generated/kafka-settings.ts', kafkaSettingsModule()],
   ...kafkaDifferencePages(root),
   invariantsPage(root),
+  cataloguePage(root),
   ...settingsPages(),
   ...(await connectPages()),
   ['docs/reference/conditions.md', conditionsPage()],

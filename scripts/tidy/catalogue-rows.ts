@@ -1,6 +1,6 @@
 import type { Repository } from './repository.ts';
 
-const cataloguePath = 'docs/internals/failure-catalogue.md';
+export const cataloguePath = 'docs/internals/failure-catalogue.md';
 
 /** Two words of a comment may be separated by a line break. */
 const blank = /(?:\s|\*|\/\/)+/.source;
@@ -16,12 +16,16 @@ export function missingRows({ sources, pages }: Repository): string[] {
   const known = new Set(Array.from(catalogue.matchAll(/^### Row (\d+):/gm), (match) => Number(match[1])));
   return [...sources, ...pages].flatMap(({ path, text }) =>
     [...text.matchAll(citation)].flatMap((match) => {
-      const missing = numbersOf(match[1] ?? (match[2] as string)).filter((number) => !known.has(number));
+      const missing = rowsCitedIn(match[0]).filter((number) => !known.has(number));
       if (missing.length === 0) return [];
       const line = text.slice(0, match.index).split('\n').length;
       return [`${path}:${line}: ${cataloguePath} has no row ${missing.join(', ')}: correct the number or add the row`];
     }),
   );
+}
+
+export function rowsCitedIn(text: string): number[] {
+  return [...text.matchAll(citation)].flatMap((match) => numbersOf(match[1] ?? (match[2] as string)));
 }
 
 /** `39-42, 57 and 63` → 39, 40, 41, 42, 57, 63. */

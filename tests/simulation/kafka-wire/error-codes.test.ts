@@ -1,4 +1,5 @@
 // Sends every version of every API to every broker while the cluster is in trouble, and judges the codes on the wire.
+// See row 115.
 import { Client } from '@naru/client';
 import { type Api, apis, errorCodes, errorCodesOf, kafkaError } from '@naru/kafka-protocol';
 import { expect, test, vi } from 'vitest';

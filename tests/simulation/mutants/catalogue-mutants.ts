@@ -90,7 +90,7 @@ export const catalogueMutants: readonly Mutant[] = [
     file: 'services/broker/src/controller/core/planner.ts',
     line: "if (before !== undefined) return [{ kind: 'set-data', path, data, version: expectedVersion }];",
     wrong: "if (before !== undefined) return [{ kind: 'set-data', path, data, version: -1 }];",
-    guard: 'rows 23, 24: R2',
+    guard: 'rows 19, 23, 24: R2',
     test: 'services/broker/src/controller/core/planner.test.ts',
   },
   {

@@ -133,7 +133,7 @@ test('the jobs of a batch that is too large to decode run one at a time', () =>
     expect([of(''), most]).toEqual([jobs, { a: 1, b: 1 }]);
   }));
 
-test('other keys pass a blocked one until the look-ahead ends, which is reported', { timeout: 120_000 }, () =>
+test('other keys pass a blocked one until the look-ahead ends, which is reported (row 95)', { timeout: 120_000 }, () =>
   withBroker({ 'memory.budget.bytes': 2_000_000 }, async (stage, cluster) => {
     await createQueue(stage, 'q', []);
     await add(stage, [...jobsOf('a', 15_000), 'b', ...jobsOf('a', 30_000), 'c']);

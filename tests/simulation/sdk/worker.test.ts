@@ -1,4 +1,5 @@
 // Tests `client.worker` against complete simulated brokers. The sdk-on-kafka suite runs the same scenarios on Kafka.
+// See rows 96, 97.
 import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';

@@ -16,7 +16,7 @@ export interface PeerWait {
   readonly receivedBytes?: () => number;
 }
 
-/** Calls `onTimeout` when a peer has had `timeoutMs` to respond. */
+/** Calls `onTimeout` when a peer has had `timeoutMs` to respond (row 121). */
 export function afterPeerTimeout(
   timers: Timers,
   timeoutMs: number,

@@ -72,7 +72,7 @@ async function unmarkedBackups(store: ObjectStore): Promise<string[]> {
 
 /**
  * One backup in a store. Everything that it returns is verified by a chain of hashes that begins with the name of a
- * point. The methods throw `BackupObjectError` and `ObjectStoreError`.
+ * point. The methods throw `BackupObjectError` and `ObjectStoreError`. See row 105.
  */
 export class BackupStore {
   readonly id: string;

@@ -45,7 +45,7 @@ interface Report {
   readonly ranges: ReadonlyMap<string, backupRound.PartitionCut>;
 }
 
-/** Finds the high watermarks of all partitions at one instant. */
+/** Finds the high watermarks of all partitions at one instant (row 102). */
 export async function takeCut(context: BackupContext, state: BackupState): Promise<Cut> {
   const before = context.publisher.image;
   for (let attempt = 1; ; attempt++) {

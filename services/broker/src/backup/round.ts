@@ -16,7 +16,7 @@ import { Transfers } from './transfers.ts';
 
 type Change = (current: BackupState) => Transition;
 
-/** One round, from the moment at which `/backup` has recorded its number. */
+/** One round, from the moment at which `/backup` has recorded its number (row 103). */
 export class Round {
   /** The partitions whose uploads have failed. No point names their objects of this round. */
   unsaved: readonly PartitionId[] = [];

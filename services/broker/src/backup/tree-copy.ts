@@ -7,7 +7,10 @@ import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { BackupContext } from './backup-context.ts';
 import type { Spool } from './spool.ts';
 
-/** The persistent znodes at one zxid, on their way from the coordinators into a point. The caller must close it. */
+/**
+ * The persistent znodes at one zxid, on their way from the coordinators into a point. The caller must close it.
+ * See row 114.
+ */
 export class TreeCopy {
   /** The same state as an image. It is known when the first znodes arrive. */
   readonly image: Promise<MetadataImage>;

@@ -17,7 +17,7 @@ const callTimeoutMs = 10_000;
 
 /**
  * Returns a function that asks the other brokers whether one of them is ready. The metadata cannot tell, because it is
- * stale without the coordinators. Concurrent callers share one round of calls.
+ * stale without the coordinators. Concurrent callers share one round of calls. See row 113.
  */
 export function readyPeerCheck({ brokerId, publisher, peers, timers }: ReadyPeersOptions): () => Promise<boolean> {
   let running: Promise<boolean> | undefined;

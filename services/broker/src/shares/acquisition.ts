@@ -35,7 +35,10 @@ const compressionWork = 8;
 /** A worker keeps 32 batches, so it is likely to keep one that supplies this share of the jobs. */
 const keptShareMin = 1 / 16;
 
-/** Acquires the records of one partition for one response. It is synchronous, so no other member comes in between. */
+/**
+ * Acquires the records of one partition for one response. It is synchronous, so no other member comes in between.
+ * See row 84.
+ */
 export class Acquisition {
   /** Retained for the caller. */
   readonly records: Uint8Array[] = [];

@@ -56,7 +56,7 @@ test('a held record and 1,000 delayed ones block nothing, and confirmations surv
   expect(Math.floor(cluster.sim.nowMs) - Math.floor(sinceMs)).toBeGreaterThanOrEqual(25_000);
 });
 
-test('single records cost one read and one transfer of their batch, and an idle partition is unloaded', async () => {
+test('single records cost one read and one transfer of their batch, and an idle partition is unloaded (row 89)', async () => {
   await startGroup();
   await produce(batch(300));
   await restart();

@@ -12,7 +12,7 @@ export type Step =
 
 /**
  * Decides from the current state alone, so that a repeated command continues an interrupted rollout. `unchecked` names
- * the pods whose restart has not passed the check yet.
+ * the pods whose restart has not passed the check yet. See row 112.
  */
 export async function nextStep(
   sets: readonly NodeSet[],

@@ -5,6 +5,7 @@ import { KafkaChannel } from '../kafka/channel.ts';
 /**
  * Fails with `WrongPeerError` if the channel leads to another node, and closes the channel after any failure. The check
  * precedes `authenticate` if possible, because another cluster's rejection of the credentials would not be retried.
+ * See row 116.
  */
 export async function verifyBroker(
   channel: RpcChannel,

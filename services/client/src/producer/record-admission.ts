@@ -39,7 +39,7 @@ export interface AdmissionParts<K, V> {
 
 /**
  * The one point at which the producer takes a record. It is serialized, validated, assigned to the open transaction,
- * and copied into a batch or a queue before the application's call returns.
+ * and copied into a batch or a queue before the application's call returns (row 120).
  */
 export class RecordAdmission<K, V> {
   /** Once this is set, every record is rejected. */

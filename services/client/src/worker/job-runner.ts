@@ -30,7 +30,7 @@ function sendsOfCallingJob(): JobSends | undefined {
   return attempt?.sends;
 }
 
-/** Runs the handler for a job within its time limit, and accepts the job or passes it to `FailedJobs`. */
+/** Runs the handler for a job within its time limit, and accepts the job or passes it to `FailedJobs` (row 97). */
 export class JobRunner<K, V> {
   readonly #parts: JobRunnerParts<K, V>;
   readonly #attempts = new Map<Job, Attempt>();

@@ -28,7 +28,9 @@ export interface SharedPartition {
 /** A lock is renewed after this part of its duration, which leaves the rest for a slow leader or event loop. */
 const renewedPart = 1 / 3;
 
-/** The locks that one session holds in one partition, and the acknowledgements that it has yet to send. */
+/**
+ * The locks that one session holds in one partition, and the acknowledgements that it has yet to send (rows 96, 97).
+ */
 export class PartitionLocks implements LockHolder {
   readonly place: SharedPartition;
   isExtended = false;

@@ -1,8 +1,8 @@
 import type { ReadOutcome, ReplicatedLog } from '../quorum/state-machine.ts';
 
 /**
- * Shares one ReadIndex round among many reads. A read may use only a barrier that started after the read arrived (row
- * 28), so all reads that arrive during one round wait for the next round.
+ * Shares one ReadIndex round among many reads. A read may use only a barrier that started after the read arrived (rows
+ * 28, 29), so all reads that arrive during one round wait for the next round.
  */
 export class ReadBarrier {
   readonly #log: ReplicatedLog;

@@ -37,7 +37,7 @@ const never = Number.POSITIVE_INFINITY;
  *   └───no members────┘    └────── join, leave, an expired session, a missing SyncGroup ──────────┘
  * ```
  *
- * This class handles joins, heartbeats and leaves. `Rebalance` creates the generations.
+ * This class handles joins, heartbeats and leaves. `Rebalance` creates the generations. See row 49.
  */
 export class ClassicGroup {
   readonly id: string;

@@ -36,7 +36,10 @@ type Options = ShareGroupsOptions &
 /** The interval at which leaders are reminded of records that await a dead letter. */
 const reminderMs = 10_000;
 
-/** Stores the progress of share partitions for their leaders. Each call responds when its records are replicated. */
+/**
+ * Stores the progress of share partitions for their leaders. Each call responds when its records are replicated.
+ * See row 85.
+ */
 export class ShareProgress {
   readonly #options: Options;
   readonly #reminder: Alarm;

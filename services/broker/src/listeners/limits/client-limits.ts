@@ -14,7 +14,7 @@ export interface ClientLimitsOptions {
   readonly onClosed: (remoteHost: string, reason: string) => void;
 }
 
-/** Prevents client requests in either protocol from monopolizing the event loop or exhausting memory. */
+/** Prevents client requests in either protocol from monopolizing the event loop or exhausting memory (row 75). */
 export class ClientLimits {
   readonly scheduler: TurnScheduler;
   readonly responses: ResponseMemory;

@@ -36,7 +36,7 @@ export interface DirectoryGuardOptions {
 
 /**
  * The disk of one data directory. It reports every call to the directory's monitor, and passes every write through
- * its budget. If there are several directories, it also confines a fault to this one:
+ * its budget. If there are several directories, it also confines a fault to this one (row 82):
  * - After `fail`, every call is rejected, including calls in progress, so that nothing waits for a hung disk.
  * - Calls never occupy all threads of the pool that the directories share.
  * - Nothing is created in a mount point whose file system has disappeared or was exchanged.

@@ -19,7 +19,7 @@ export function isLeaseMark(name: string): boolean {
 /**
  * A period in which one log uses the journal. During a lease, the log only appends to its segments or deletes whole
  * segments, so every entry of the lease stays true, and entries can be replayed in any order and any number of times.
- * Every other change of the segments ends the lease first (`JournalLink.endLease`).
+ * Every other change of the segments ends the lease first (`JournalLink.endLease`). See row 76.
  */
 export class JournalLease {
   readonly id: Buffer;

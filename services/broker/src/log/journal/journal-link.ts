@@ -16,7 +16,9 @@ export interface JournalLinkOptions {
   readonly journal: () => Journal | undefined;
 }
 
-/** One log's use of a journal: chooses between the journal and a sync of the log, and begins and ends leases. */
+/**
+ * One log's use of a journal: chooses between the journal and a sync of the log, and begins and ends leases (row 77).
+ */
 export class JournalLink {
   readonly #parts: LogParts;
   readonly #options: JournalLinkOptions;

@@ -20,6 +20,7 @@ export interface CommittedReaderParts {
  * discards them.
  *
  * A truncation rebuilds the open and the aborted transactions from the disk, so reads wait until it has ended.
+ * See row 47.
  */
 export class CommittedReader {
   readonly #parts: CommittedReaderParts;

@@ -13,7 +13,8 @@ const stepBytes = 64 * 1_048_576;
 
 /**
  * Removes local records that the partition still retains. One faulty replica can write `deleted_below`, so each replica
- * also needs a manifest of the committed point that it has read from the store itself (B1), and intact objects (B8).
+ * also needs a manifest of the committed point that it has read from the store itself (B1), and intact objects
+ * (B8, row 106).
  */
 export class TierGate {
   readonly #context: GateContext;

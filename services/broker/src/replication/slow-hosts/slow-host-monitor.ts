@@ -53,7 +53,7 @@ type Sample = Record<'atMs' | 'lateMs' | 'appendedBytes' | 'sentBytes', number> 
 
 /**
  * Compares the responses of this broker's neighbours with each other, and its own syncs with theirs. The result
- * decides which replicas are in the ISR and who leads. An idle cluster sends no probes.
+ * decides which replicas are in the ISR and who leads. An idle cluster sends no probes. See row 111.
  */
 export class SlowHostMonitor {
   readonly #options: SlowHostMonitorOptions;

@@ -20,7 +20,7 @@ const aheadShare = 0.625;
 const objectsAheadMax = 20;
 const readerIdleMs = 2_000;
 
-/** Reads the records that a manifest names. The methods throw `StorageError` with the code `remote`. */
+/** Reads the records that a manifest names. The methods throw `StorageError` with the code `remote`. See row 108. */
 export class RemoteReader {
   readonly saved: SavedLogs;
   readonly undelivered: UndeliveredReads;

@@ -7,7 +7,7 @@ import { encodeRange } from './stored-ranges.ts';
 
 const slotsCount = 64;
 
-/** Tracks the slots in which the stored state of a share partition differs from the leader's. */
+/** Tracks the slots in which the stored state of a share partition differs from the leader's (row 87). */
 export class ChangedSlots {
   /**
    * The next offset to store. The offsets above it are in their first delivery, which a new leader repeats anyway. A

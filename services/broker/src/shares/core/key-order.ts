@@ -47,7 +47,7 @@ const noEndings = (): Endings => ({ offsets: [], hasUnknown: false, hasSuccessor
 
 /**
  * Gives a *turn* to the first `concurrency` unfinished jobs of each key, and only those are delivered (Q9). A job keeps
- * its turn until its end is stored, because a new leader would otherwise repeat it after its successor.
+ * its turn until its end is stored, because a new leader would otherwise repeat it after its successor. See row 95.
  */
 export class KeyOrder {
   /** Infinite while the waiting jobs of a limit that has been removed are delivered. */

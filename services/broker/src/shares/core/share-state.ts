@@ -74,7 +74,7 @@ type Next = Range | Death | typeof finished | typeof undelivered;
 
 /**
  * The state machine of a share partition: the next undelivered offset, and the unfinished ranges and dead jobs below
- * it. `job-states.ts` has the states and their transitions.
+ * it. `job-states.ts` has the states and their transitions. See rows 93, 94.
  */
 export class ShareState {
   /** See `ShareHead`. */

@@ -34,7 +34,7 @@ function headersOf({ topic, partition, offset, groupId, deliveryCount, cause }: 
   return Object.entries(values).map(([name, value]) => [`__dlq.errors.${name}`, Buffer.from(String(value))]);
 }
 
-/** A batch with a letter that names only the record's origin, and the reason if a copy was wanted. */
+/** A batch with a letter that names only the record's origin, and the reason if a copy was wanted (row 91). */
 export function originLetter(letter: Letter, omission?: string): Uint8Array {
   const headers = headersOf(letter);
   if (omission !== undefined) headers.push(['__dlq.errors.copy.omitted', Buffer.from(omission)]);

@@ -16,7 +16,7 @@ export interface EndTransaction {
   readonly protocol: TransactionProtocol;
 }
 
-/** Commits or aborts. The response is the producer id and epoch for the next transaction. */
+/** Commits or aborts. The response is the producer id and epoch for the next transaction. See rows 44, 46. */
 export function endTransaction(
   current: Transaction | undefined,
   request: EndTransaction,
