@@ -11,41 +11,29 @@ import { guardRun } from '../tests/harness/guardian/run.ts';
 import { release } from './kafka/apache-cluster.ts';
 import { limitFigures, type MachineLimits, measureMachine } from './limits/machine.ts';
 import { aimsOf, type Figure, formatTable, type Run } from './report.ts';
-import { benchAccess } from './workloads/access.ts';
 import { benchAged } from './workloads/aged.ts';
-import { benchAuthentication } from './workloads/authentication.ts';
 import { benchBadHost, benchFullLoad } from './workloads/bad-host.ts';
 import { benchCapture } from './workloads/capture.ts';
-import { benchCaptureLocks } from './workloads/capture-locks.ts';
-import { benchCaptureMemory } from './workloads/capture-memory.ts';
 import { benchConnect } from './workloads/connect.ts';
 import { benchConnectFiles } from './workloads/connect-files.ts';
 import { benchConnectPlugins } from './workloads/connect-plugins.ts';
 import { benchConsole } from './workloads/console.ts';
-import { benchConsoleCost } from './workloads/console-cost.ts';
-import { benchConsoleSearch } from './workloads/console-search.ts';
 import { benchCoordinator } from './workloads/coordinator.ts';
 import { benchDeadJobs } from './workloads/dead-jobs.ts';
-import { benchDisks } from './workloads/disks.ts';
 import { benchFailover } from './workloads/failover.ts';
 import { benchGroups } from './workloads/groups.ts';
 import { benchKafkaClients } from './workloads/kafka-clients.ts';
 import { benchLoad, comparisons, type LoadOptions } from './workloads/load.ts';
-import { benchMetrics } from './workloads/metrics.ts';
 import { benchNodeClients } from './workloads/node-clients.ts';
 import { benchOrderedJobs } from './workloads/ordered-jobs.ts';
 import { benchManyPartitions } from './workloads/partitions.ts';
 import { benchQueueShapes } from './workloads/queue-shapes.ts';
-import { benchQuotas } from './workloads/quotas.ts';
 import { benchReading } from './workloads/reading.ts';
 import { benchRebalance } from './workloads/rebalance.ts';
 import { benchRecovery } from './workloads/recovery.ts';
-import { benchRegistryAccess } from './workloads/registry-access.ts';
-import { benchRepairMemory } from './workloads/repair-memory.ts';
 import { benchRequests } from './workloads/requests.ts';
 import { benchScaling } from './workloads/scaling.ts';
 import { benchSchedules } from './workloads/schedules.ts';
-import { benchScrub } from './workloads/scrub.ts';
 import { benchMemory, benchSdk } from './workloads/sdk.ts';
 import { benchServer } from './workloads/server.ts';
 import { benchShareConsumers } from './workloads/share-consumers.ts';
@@ -54,7 +42,6 @@ import { benchStart } from './workloads/start.ts';
 import { benchStreams } from './workloads/streams.ts';
 import { benchTransactions } from './workloads/transactions.ts';
 import { benchVerify } from './workloads/verify.ts';
-import { benchWorkerThreads } from './workloads/worker-threads.ts';
 import { benchBacklogMemory, benchBesideBullMq, benchWorkers } from './workloads/workers.ts';
 
 guardRun();
@@ -119,9 +106,6 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   recovery: () => benchRecovery(loadOptions),
   coordinator: withLimits(benchCoordinator),
   console: () => benchConsole(scale),
-  'console-cost': () => benchConsoleCost(scale),
-  'console-search': () => benchConsoleSearch(scale),
-  disks: () => benchDisks(),
   rebalance: () => benchRebalance(scale),
   server: () => benchServer(),
   failover: benchFailover,
@@ -131,13 +115,6 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   groups: benchGroups,
   partitions: () => benchManyPartitions(scale, !values['without-kafka']),
   aged: () => benchAged(scale, values),
-  metrics: benchMetrics,
-  scrub: benchScrub,
-  'worker-threads': benchWorkerThreads,
-  access: benchAccess,
-  logins: benchAuthentication,
-  'registry-access': benchRegistryAccess,
-  quotas: benchQuotas,
   requests: () => benchRequests(values),
   transactions: benchTransactions,
   'share-consumers': () => benchShareConsumers(loadOptions),
@@ -155,9 +132,6 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   'connect-plugins': () => benchConnectPlugins(loadOptions),
   'sql-sink': () => benchSqlSink(loadOptions),
   verify: () => benchVerify(scale),
-  'repair-memory': () => benchRepairMemory(scale),
-  'capture-locks': () => benchCaptureLocks(scale),
-  'capture-memory': () => benchCaptureMemory(scale),
   scaling: benchScaling,
   sdk: withLimits(benchSdk),
   reading: () => benchReading(loadOptions),
@@ -165,21 +139,9 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   memory: () => benchMemory(Number(values.minutes ?? 1)),
 };
 
-/** Names of earlier releases, and the benchmarks that measure their subjects. */
-const aliases = new Map([
-  ['beside-kafka', 'load'],
-  ['throughput', 'floor'],
-  ['latency', 'floor'],
-  ['kafka', 'light'],
-  ['transactions-beside-kafka', 'commits'],
-  ['restart', 'recovery'],
-  ['tls', 'secured'],
-  ['commit-rate', 'transactions'],
-]);
 const standard = values.systems || values.workloads ? ['load'] : ['load', 'start'];
 const all = Object.keys(benches);
-const named = values.only?.split(',') ?? (values.all ? all : standard);
-const selected = [...new Set(named.map((name) => aliases.get(name) ?? name))];
+const selected = values.only?.split(',') ?? (values.all ? all : standard);
 
 if (values.help) {
   console.log(`Flags: --${Object.keys(options).join(', --')}\nBenchmarks for --only: ${all.join(', ')}`);

@@ -9,7 +9,7 @@ const inFlight = 64;
 const recordBytes = 100;
 const topic = 'sdk';
 /**
- * Only the leader acknowledges, because this benchmark measures the client. `throughput` includes replicas and disks.
+ * Only the leader acknowledges, because this benchmark measures the client. `floor` includes replicas and disks.
  */
 const acks = { acks: '1' };
 
