@@ -50,7 +50,6 @@ describe('arguments of npm run sim', () => {
     ['--minutes x', "not 'x'"],
     ['--from yesterday', "--from is a whole number from 0 on, not 'yesterday'"],
     ['--seeds', '--seeds'],
-    ['--kept --seeds 3', '--seeds: --kept determines the runs'],
     ['--nosuch', '--nosuch'],
     ['extra', 'extra'],
     ['--seed 7 --seeds 3', '--seeds: --seed plays one seed alone'],

@@ -10,7 +10,6 @@ npm run sim -- --seed 7 [--trace | --minimise] [--mutant NAME]             play 
                       Seeds above 2000000000 have a share group, above 3000000000 a backup, above 4000000000 scheduled
                       records, above 5000000000 slow hosts, and above 6000000000 the operator's procedures. A sweep
                       of lower seeds adds some of each
-   --kept             the same as --seeds 8. Past faults are kept as tests, not as seeds
    --minutes 10       start no new seed after this time
    --workers 2        number of processes, default 2
    --transactions all|some
@@ -24,7 +23,7 @@ Exit status 1: an invariant was violated, or the runs proved too little. 2: wron
 
 export interface Sweep {
   readonly kind: 'sweep';
-  readonly from: number | 'code' | 'kept';
+  readonly from: number | 'code';
   /** Infinity: as many as there is time for. */
   readonly seeds: number;
   readonly limitMs: number;
@@ -52,7 +51,6 @@ export function parseArguments(argv: readonly string[]): Command {
   const values = parseOptions(argv, {
     seeds: { type: 'string' },
     from: { type: 'string' },
-    kept: { type: 'boolean' },
     minutes: { type: 'string' },
     workers: { type: 'string' },
     seed: { type: 'string' },
@@ -70,7 +68,7 @@ export function parseArguments(argv: readonly string[]): Command {
     throw new UsageError(`--transactions is all or some, not '${transactions}'`);
   }
   if (values.seed !== undefined) {
-    refuseTogether(values, ['seeds', 'from', 'kept', 'minutes', 'workers'], '--seed plays one seed alone');
+    refuseTogether(values, ['seeds', 'from', 'minutes', 'workers'], '--seed plays one seed alone');
     if (values.trace && values.minimise)
       throw new UsageError('--minimise plays many runs, --trace prints a single one');
     return {
@@ -87,11 +85,10 @@ export function parseArguments(argv: readonly string[]): Command {
     };
   }
   refuseTogether(values, ['trace', 'minimise', 'mutant', 'faults', 'time'], 'which need --seed N');
-  if (values.kept) refuseTogether(values, ['seeds', 'from', 'transactions'], '--kept determines the runs');
   return {
     kind: 'sweep',
-    from: values.kept ? 'kept' : firstSeedOf(values.from),
-    seeds: values.kept ? 8 : seedsOf(values),
+    from: firstSeedOf(values.from),
+    seeds: seedsOf(values),
     limitMs: limitMsOf(values.minutes),
     workers: wholeNumber('workers', values.workers ?? '2'),
     transactions,

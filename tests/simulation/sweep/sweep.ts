@@ -44,8 +44,7 @@ export async function sweep(options: Sweep, signal: AbortSignal): Promise<boolea
 }
 
 function select({ from, seeds, transactions }: Sweep): Iterable<SeedTask> {
-  if (from === 'kept') console.log('no seeds are kept any more: npm run sim:mutants checks the tests of past faults');
-  const first = from === 'code' ? seedOfCode() : from === 'kept' ? 1 : from;
+  const first = from === 'code' ? seedOfCode() : from;
   console.log(`seeds from ${first}, transactions in ${transactions} runs`);
   return consecutiveSeeds(first, seeds, transactions);
 }
