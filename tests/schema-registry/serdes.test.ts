@@ -107,6 +107,7 @@ test('the options select the subject and the schema', async () => {
 });
 
 test.each([
+  [undefined, undefined, 'string_value'],
   [undefined, 'camelCase', 'stringValue'],
   ['camelCase', undefined, 'stringValue'],
   ['snake_case', 'camelCase', 'string_value'],

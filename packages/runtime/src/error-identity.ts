@@ -6,13 +6,10 @@ const hasInstance = Function.prototype[Symbol.hasInstance];
  * Makes the public error classes of a library independent of how an application is built. Each class gets its key as
  * its name, because a minifier renames classes but not keys. `instanceof` also accepts an error of the same class from
  * another copy of the library. Copies of different releases meet, so the symbols must never change.
- *
- * `isOfEarlyRelease` recognizes the errors of the releases that have no symbols.
  */
 export function identifyErrors(
   library: string,
   classes: Readonly<Record<string, ErrorClass>>,
-  isOfEarlyRelease: (value: object, name: string) => boolean = () => false,
 ): void {
   const libraryMark = Symbol.for(`naru.${library}`);
   for (const [name, errorClass] of Object.entries(classes)) {
@@ -24,8 +21,7 @@ export function identifyErrors(
       value(this: ErrorClass, value: unknown): boolean {
         // The application's subclasses inherit this method.
         if (this !== errorClass) return hasInstance.call(this, value);
-        if (typeof value !== 'object' || value === null) return false;
-        return libraryMark in value ? mark in value : isOfEarlyRelease(value, name);
+        return typeof value === 'object' && value !== null && mark in value;
       },
     });
   }

@@ -1,5 +1,5 @@
+import { identifyErrors } from '@naru/runtime';
 import type { OffsetToCommit } from './committed-offset.ts';
-import { identifyClientErrors } from './error-identity.ts';
 import { type ErrorOptions, SerializationError } from './errors.ts';
 import type { TopicPartition } from './topic-partition.ts';
 
@@ -50,7 +50,7 @@ export class RecordDeserializationError extends SerializationError {
   }
 }
 
-identifyClientErrors({ RecordDeserializationError });
+identifyErrors('client', { RecordDeserializationError });
 
 /** Records of one partition, in order. */
 export interface ConsumerBatch<K = Buffer, V = Buffer> extends TopicPartition {

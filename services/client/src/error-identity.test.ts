@@ -1,11 +1,11 @@
+import { identifyErrors } from '@naru/runtime';
 import { expect, test } from 'vitest';
-import { identifyClientErrors } from './error-identity.ts';
 import * as sdk from './index.ts';
 
 test('an error of a minified copy is an instance of its class and its base classes, and of no other', () => {
   class A extends Error {}
   class B extends A {}
-  identifyClientErrors({ KafkaError: A, UnrecoverableError: B });
+  identifyErrors('client', { KafkaError: A, UnrecoverableError: B });
   class Own extends sdk.UnrecoverableError {}
   const classes = [sdk.KafkaError, sdk.UnrecoverableError, sdk.PostponeError, Own, B];
   expect(classes.map((type) => new B() instanceof type)).toEqual([true, true, false, false, true]);
@@ -13,14 +13,10 @@ test('an error of a minified copy is an instance of its class and its base class
   expect([B.name, new Own('').name]).toEqual(['UnrecoverableError', 'Own']);
 });
 
-test('an error of release 0.5.0 is recognized, but not any other error with the same name', () => {
-  class KafkaError extends Error {
-    static readonly traits = {};
-  }
+test('another error with the same name is not recognized', () => {
   const strangers = [Error, sdk.KafkaError].map(
     (base) => new (class PostponeError extends (base as typeof Error) {})(),
   );
-  expect(new (class PostponeError extends KafkaError {})()).toBeInstanceOf(sdk.PostponeError);
   for (const value of [...strangers, null, 'text', Object.create(null)]) {
     expect(value instanceof sdk.PostponeError).toBe(false);
   }

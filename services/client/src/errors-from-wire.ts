@@ -2,13 +2,13 @@
 
 import { type KafkaErrorInfo, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
 import { RpcError } from '@naru/rpc';
-import { identifyClientErrors } from './error-identity.ts';
+import { identifyErrors } from '@naru/runtime';
 import * as errors from './errors.ts';
 import { isNetworkFailure } from './network-failure.ts';
 import { messageOf } from './thrown.ts';
 
 // A module cannot list its own exports, and every bundle of the SDK contains this one.
-identifyClientErrors(errors);
+identifyErrors('client', errors);
 
 const { ApiError } = errors;
 

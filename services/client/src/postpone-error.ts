@@ -1,4 +1,4 @@
-import { identifyClientErrors } from './error-identity.ts';
+import { identifyErrors } from '@naru/runtime';
 import { KafkaError } from './errors.ts';
 import { mustBe } from './usage.ts';
 
@@ -20,4 +20,4 @@ export class PostponeError extends KafkaError {
   }
 }
 
-identifyClientErrors({ PostponeError });
+identifyErrors('client', { PostponeError });

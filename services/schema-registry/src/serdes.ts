@@ -36,7 +36,7 @@ export interface RegistrySerdeOptions extends FormatOptions {
   /**
    * Protobuf: whether a well-known type such as `Value` has the property `string_value` or `stringValue`. The other
    * name can be read and written too, but is missing from copies and from JSON. Default: the environment variable
-   * `NARU_PROTOBUF_WELL_KNOWN_NAMES`, or `snake_case` with a warning.
+   * `NARU_PROTOBUF_WELL_KNOWN_NAMES`, or `snake_case`.
    */
   readonly wellKnownNames?: 'snake_case' | 'camelCase' | undefined;
   /** The subject for all topics. It replaces the strategies. */
@@ -190,7 +190,7 @@ class FormatSerde<T> implements RegistrySerde<T> {
 
 function namingOf(option: string | undefined): CodecOptions {
   const names = option ?? process.env.NARU_PROTOBUF_WELL_KNOWN_NAMES;
-  if (!names) return { wellKnownNames: 'undecided' };
+  if (!names) return {};
   if (names === 'snake_case' || names === 'camelCase') return { wellKnownNames: names };
   const setting = option === undefined ? 'NARU_PROTOBUF_WELL_KNOWN_NAMES' : 'wellKnownNames';
   throw new ConfigError(setting, `${setting} must be snake_case or camelCase, not '${names}'`);

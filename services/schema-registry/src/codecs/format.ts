@@ -40,6 +40,6 @@ export interface FormatOptions {
 }
 
 export interface CodecOptions extends FormatOptions {
-  /** See `RegistrySerdeOptions`. `undecided` is `snake_case` with a warning. */
-  readonly wellKnownNames?: 'snake_case' | 'camelCase' | 'undecided';
+  /** See `RegistrySerdeOptions`. */
+  readonly wellKnownNames?: 'snake_case' | 'camelCase';
 }

@@ -1,7 +1,6 @@
 // Some fields of the well-known types have two names: `string_value` in their file, and `stringValue` in protobufjs.
 // A decoded message has one of them as a property, and the other as an alias that is not enumerable. If both were
 // enumerable, the JSON of a `Struct` would double with each level, and a changed copy would contradict itself.
-import process from 'node:process';
 import type protobuf from 'protobufjs';
 import type { JsonObject } from '../formats/json-text.ts';
 import type { CodecOptions } from './format.ts';
@@ -9,7 +8,6 @@ import { fieldOf } from './values.ts';
 
 /** The aliases that each decoded message has received, so that the deletion of one is noticed. */
 const aliased = new WeakMap<object, Set<string>>();
-let hasWarned = false;
 
 export function nameInFile({ name, protoName, declaringField }: protobuf.Field): string {
   return declaringField ? name : (protoName ?? name);
@@ -35,13 +33,6 @@ export function addAlias(message: Record<string, unknown>, field: protobuf.Field
     set: (value) => Reflect.set(message, name, value),
   });
   aliased.set(message, (aliased.get(message) ?? new Set<string>()).add(alias));
-  if (options.wellKnownNames !== 'undecided' || hasWarned) return;
-  hasWarned = true;
-  process.emitWarning(
-    `copies and the JSON of a ${field.parent?.fullName.slice(1)} have the field ${name}, which was ${alias} in ` +
-      'Naru 0.3.0: set the option wellKnownNames or NARU_PROTOBUF_WELL_KNOWN_NAMES to snake_case or camelCase',
-    { code: 'NARU_PROTOBUF_WELL_KNOWN_NAMES' },
-  );
 }
 
 /**
