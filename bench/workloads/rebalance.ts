@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type BrokerLoad, Client, defaultRebalanceThrottle, type RebalancePlan } from '@naru/client';
+import { type BrokerLoad, Client, type RebalancePlan } from '@naru/client';
+import { defaultRebalanceThrottle } from '@naru/client/internal';
 import type { ClusterSnapshot } from '../../services/client/src/admin/rebalance/placement.ts';
 import { planRebalance } from '../../services/client/src/admin/rebalance/planner.ts';
 import { startLocalCluster } from '../../tests/harness/local-cluster.ts';

@@ -1,5 +1,6 @@
 // The pages for users of the SDK name only methods, errors and settings that exist, and the index is complete.
 import * as sdk from '@naru/client';
+import { clientSettings } from '@naru/client/internal';
 import { clientKeysWithoutEffect } from '@naru/config';
 import { describe, expect, test } from 'vitest';
 import { codeSpans, manualPages, read, readmes } from './pages.ts';
@@ -15,7 +16,7 @@ const section = (page: string, heading: string): string =>
   read(page).split(`\n## ${heading}\n`)[1]?.split('\n## ')[0] as string;
 
 describe('names on the pages exist', () => {
-  const settings = new Set(Object.values(sdk.clientSettings).flatMap((group) => Object.keys(group)));
+  const settings = new Set(Object.values(clientSettings).flatMap((group) => Object.keys(group)));
   const named = sdkPages.flatMap((page) => codeSpans(read(page)));
 
   test.each(Object.entries({ client: sdk.Client, producer: sdk.Producer, consumer: sdk.Consumer, admin: sdk.Admin }))(

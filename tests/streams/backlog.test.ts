@@ -1,9 +1,9 @@
 // A backlog in timestamp order must lose no record on its way through repartition topics.
 
-import { silentLogger } from '@naru/client';
 import { Lifetime } from '@naru/client/internal';
 import { type KStream, StreamsBuilder, type StreamsOptions, type Topology, windows } from '@naru/streams';
 import { describe, expect, test } from 'vitest';
+import { silentLogger } from '../../services/client/src/logger.ts';
 import { settingsOf } from '../../services/streams/src/application/settings.ts';
 import { prepareTopics } from '../../services/streams/src/assignment/topics.ts';
 import { orderPlan } from '../../services/streams/src/order/order-plan.ts';

@@ -1,7 +1,8 @@
 // An application's committed offsets pass transaction markers and aborted records, so that its lag reaches 0.
-import { silentLogger } from '@naru/client';
+
 import { Streams, StreamsBuilder } from '@naru/streams';
 import { expect, test } from 'vitest';
+import { silentLogger } from '../../services/client/src/logger.ts';
 import { SharedStage } from '../simulation/sdk/ways-to-read.ts';
 import { text } from './simulated-world.ts';
 

@@ -1,6 +1,6 @@
-import { silentLogger } from '@naru/client';
 import { Streams, StreamsBuilder } from '@naru/streams';
 import { expect, test } from 'vitest';
+import { silentLogger } from '../../services/client/src/logger.ts';
 import { LossStage, place } from '../simulation/conditions/loss-stage.ts';
 import { text } from './simulated-world.ts';
 

@@ -1,6 +1,7 @@
-import { Client, type ConsumerRecord, type ProducerRecord, silentLogger } from '@naru/client';
+import { Client, type ConsumerRecord, type ProducerRecord } from '@naru/client';
 import type { SimulatedNode, Simulation } from '@naru/runtime/simulated';
 import { Streams, StreamsBuilder, type StreamsOptions, serdes, type Topology } from '@naru/streams';
+import { silentLogger } from '../../services/client/src/logger.ts';
 import { SimulatedCluster } from '../simulation/simulated-cluster.ts';
 
 export const text = { key: serdes.string(), value: serdes.string() };

@@ -3,7 +3,7 @@
  * as JSON. It prints its warnings, and `processing` after each 1,000 records of its input.
  */
 import { pathToFileURL } from 'node:url';
-import { silentLogger } from '@naru/client';
+import { silentLogger } from '../../services/client/src/logger.ts';
 import type * as Library from '@naru/streams';
 
 export interface InstanceSetup {

@@ -7,10 +7,8 @@ const hasInstance = Function.prototype[Symbol.hasInstance];
  * its name, because a minifier renames classes but not keys. `instanceof` also accepts an error of the same class from
  * another copy of the library. Copies of different releases meet, so the symbols must never change.
  */
-export function identifyErrors(
-  library: string,
-  classes: Readonly<Record<string, ErrorClass>>,
-): void {
+export function identifyErrors(library: string, classes: Readonly<Record<string, ErrorClass>>): void {
+  // Copies of 0.9.x look for this mark before that of the class.
   const libraryMark = Symbol.for(`naru.${library}`);
   for (const [name, errorClass] of Object.entries(classes)) {
     const mark = Symbol.for(`naru.${library}.${name}`);

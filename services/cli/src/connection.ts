@@ -1,4 +1,5 @@
-import { type Admin, Client, clientSettings, type TopicDescription } from '@naru/client';
+import { type Admin, Client, type TopicDescription } from '@naru/client';
+import { clientSettings } from '@naru/client/internal';
 import { readProperties, remarksOnReferences, withJaasLogin } from '@naru/config';
 import { type Bootstrap, bootstrapServersOf, unlessCoordinator } from './bootstrap.ts';
 import { hostSources, withProviders } from './config-providers.ts';

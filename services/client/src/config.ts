@@ -367,17 +367,11 @@ const common = defineConfig(commonSettings);
 const producer = defineConfig(producerSettings);
 const consumer = defineConfig(consumerSettings);
 
-/** The settings as data. The types do not include the values, because defaults and limits change between releases. */
-type Published<T extends Settings> = {
-  // biome-ignore lint/suspicious/noExplicitAny: it fits programs that were compiled with the values of another release.
-  readonly [Key in keyof T]: { readonly [Field in keyof T[Key]]: any };
-};
-
 /** All settings with their types, defaults, limits and descriptions, for `--help` and documentation. */
 export const clientSettings: {
-  readonly common: Published<typeof commonSettings>;
-  readonly producer: Published<typeof producerSettings>;
-  readonly consumer: Published<typeof consumerSettings>;
+  readonly common: typeof commonSettings;
+  readonly producer: typeof producerSettings;
+  readonly consumer: typeof consumerSettings;
 } = { common: commonSettings, producer: producerSettings, consumer: consumerSettings };
 
 const allSettings: Settings = { ...producerSettings, ...consumerSettings };

@@ -3,10 +3,8 @@
  *
  * @module @naru/client
  */
-export { decodeAssignment, decodeSubscription } from '@naru/kafka-protocol';
 export * from './admin/acl-results.ts';
-// `AdminCalls` is a released name of `Admin`.
-export { Admin, Admin as AdminCalls } from './admin/admin.ts';
+export { Admin } from './admin/admin.ts';
 export * from './admin/admin-options.ts';
 export * from './admin/admin-results.ts';
 export type * from './admin/backup-results.ts';
@@ -14,12 +12,10 @@ export type * from './admin/condition-results.ts';
 export type { ApiVersionRange, FeatureMetadata, FeatureUpdate } from './admin/feature-admin.ts';
 export type { GroupLoss } from './admin/group-losses.ts';
 export * from './admin/group-results.ts';
-export * from './admin/hanging-transactions.ts';
 export * from './admin/log-results.ts';
 export { type MayFail, type Outcomes, type OutcomesWithErrors, orThrow } from './admin/outcomes.ts';
 export * from './admin/placement-results.ts';
 export * from './admin/quota-results.ts';
-export { describeRebalanceGoal } from './admin/rebalance/plan-summary.ts';
 export * from './admin/rebalance/rebalance-results.ts';
 export { Rebalancer } from './admin/rebalance/rebalancer.ts';
 export type * from './admin/schedule-results.ts';
@@ -29,12 +25,11 @@ export { Client, type ClientOptions, type ConsumerOptions, type ProducerOptions 
 export type { CloseOptions } from './closing.ts';
 export type { PartitionInfo, TopicInfo } from './cluster/metadata.ts';
 export type { CommittedOffset, OffsetToCommit } from './committed-offset.ts';
-export {
-  type CommonConfigInput,
-  type ConsumerConfigInput,
-  clientSettings,
-  type ProducerConfigInput,
-  type WorkerConfigInput,
+export type {
+  CommonConfigInput,
+  ConsumerConfigInput,
+  ProducerConfigInput,
+  WorkerConfigInput,
 } from './config.ts';
 export { Consumer } from './consumer/consumer.ts';
 export type {
@@ -99,13 +94,12 @@ export type {
   UndecodableMessage,
 } from './diagnostics/channels.ts';
 export * from './errors.ts';
-export { errorFromCode } from './errors-from-wire.ts';
 export { readClientProperties } from './files/client-properties.ts';
-export { type ClientLogger, silentLogger, standardErrorLogger } from './logger.ts';
+export type { ClientLogger } from './logger.ts';
 export type { OauthBearerProvider } from './oauth-option.ts';
 export { PostponeError } from './postpone-error.ts';
 export { murmur2, partitionForKey } from './producer/murmur2.ts';
-export { type PartitionFunction, type PartitionRequest, roundRobin } from './producer/partitioner.ts';
+export type { PartitionFunction, PartitionRequest } from './producer/partitioner.ts';
 export { Producer } from './producer/producer.ts';
 export type { ProducerHealth, SendOptions } from './producer/producer-options.ts';
 export type { SendCallback } from './producer/send-callback.ts';
@@ -127,7 +121,6 @@ export type {
   SerializeContext,
   Serializer,
 } from './serialization/serde.ts';
-export { serdeNamed } from './serialization/serde-names.ts';
 export * as serdes from './serialization/serdes.ts';
 export type { StandardSchema } from './serialization/standard-schema.ts';
 export type { SslFiles, SslOption } from './ssl-option.ts';

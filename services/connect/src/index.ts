@@ -12,6 +12,5 @@ export type { Repair, RepairCause, RepairRequest, SourceRepairs } from './api/re
 export * from './api/transform.ts';
 export type * from './api/warnings.ts';
 export { Decimal } from './data/decimal.ts';
-export { inferSchema } from './data/infer.ts';
-export { jsonText, parseJson } from './data/json.ts';
-export * from './data/schema.ts';
+export { jsonText } from './data/json.ts';
+export type { Field, Schema, SchemaAndValue, SchemaType } from './data/schema.ts';

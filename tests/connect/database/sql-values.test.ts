@@ -2,9 +2,10 @@
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Decimal, logicalSchemas, type Properties, type Schema, type SinkRecord } from '@naru/connect';
+import { Decimal, type Properties, type Schema, type SinkRecord } from '@naru/connect';
 import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { struct } from '../../../services/connect/src/converters/testing/samples.ts';
+import { logicalSchemas } from '../../../services/connect/src/data/schema.ts';
 import { run } from '../../harness/processes.ts';
 import { obtainProgram } from '../harness/programs.ts';
 import { Route, recordOf, serverFor } from '../oracle/values-route.ts';

@@ -1,18 +1,12 @@
 // With default settings, a transform or a converter gives the value or an error.
-import {
-  type ConnectRecord,
-  Decimal,
-  logicalSchemas,
-  type Properties,
-  type Schema,
-  type Transform,
-} from '@naru/connect';
+import { type ConnectRecord, Decimal, type Properties, type Schema, type Transform } from '@naru/connect';
 import { describe, expect, test } from 'vitest';
 import { schemaText } from '../../../services/connect/src/converters/json/schema.ts';
 import { latestVersion, MemoryRegistry } from '../../../services/connect/src/converters/testing/memory-registry.ts';
 import { struct } from '../../../services/connect/src/converters/testing/samples.ts';
 import { placeholderOf, placeholderTest } from '../../../services/connect/src/data/placeholder.ts';
 import { readable } from '../../../services/connect/src/data/readable.ts';
+import { logicalSchemas } from '../../../services/connect/src/data/schema.ts';
 import { schemaOf } from '../../../services/connect/src/data/types.ts';
 import { configured } from './configured.ts';
 

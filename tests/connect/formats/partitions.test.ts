@@ -1,8 +1,9 @@
 import { partitionForKey } from '@naru/client';
-import { Decimal, logicalSchemas, type Schema, source } from '@naru/connect';
+import { Decimal, type Schema, source } from '@naru/connect';
 import { startCluster } from '@naru/testing';
 import { expect, test } from 'vitest';
 import { struct } from '../../../services/connect/src/converters/testing/samples.ts';
+import { logicalSchemas } from '../../../services/connect/src/data/schema.ts';
 import { schemaOf } from '../../../services/connect/src/data/types.ts';
 import { startTestWorker } from '../../../services/connect/src/testing/test-worker.ts';
 

@@ -1,10 +1,11 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { Decimal, logicalSchemas, type Schema, type SinkRecord, sink, source } from '@naru/connect';
+import { Decimal, type Schema, type SinkRecord, sink, source } from '@naru/connect';
 import { avroSerde, SchemaRegistryClient } from '@naru/schema-registry';
 import { startCluster } from '@naru/testing';
 import { afterAll, describe, expect, test } from 'vitest';
 import { order, struct } from '../../../services/connect/src/converters/testing/samples.ts';
+import { logicalSchemas } from '../../../services/connect/src/data/schema.ts';
 import { schemaOf } from '../../../services/connect/src/data/types.ts';
 import { startTestWorker } from '../../../services/connect/src/testing/test-worker.ts';
 import { expandJson } from '../../../services/connect/src/transforms/expand-json.ts';

@@ -1,8 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseJson, type SinkRecord } from '@naru/connect';
+import type { SinkRecord } from '@naru/connect';
 import { expect, it } from 'vitest';
 import { loadFormat, type Row } from '../../../services/connect/src/connectors/bulk/formats.ts';
+import { parseJson } from '../../../services/connect/src/data/json.ts';
 import { pythonPackages } from '../../harness/installed.ts';
 import { run } from '../../harness/processes.ts';
 import { PostgresServer } from '../database/postgres-server.ts';

@@ -1,5 +1,6 @@
-import { Client, errorFromCode, type KafkaError } from '@naru/client';
+import { Client, type KafkaError } from '@naru/client';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { errorFromCode } from '../../../services/client/src/errors-from-wire.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { GroupHistory, GroupMember } from './group-member.ts';
 

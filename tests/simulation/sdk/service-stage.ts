@@ -1,5 +1,6 @@
-import { Client, type ClientOptions, silentLogger } from '@naru/client';
+import { Client, type ClientOptions } from '@naru/client';
 import type { Runtime } from '@naru/runtime';
+import { silentLogger } from '../../../services/client/src/logger.ts';
 import type { Stage } from '../../conformance/on-kafka/stage.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { behindProxy, type Service } from './service-proxy.ts';

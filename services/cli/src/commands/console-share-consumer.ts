@@ -1,5 +1,6 @@
 import { once } from 'node:events';
-import { type Client, type ClientLogger, standardErrorLogger, UnrecoverableError } from '@naru/client';
+import { type Client, type ClientLogger, UnrecoverableError } from '@naru/client';
+import { standardErrorLogger } from '@naru/client/internal';
 import type { Command } from '../command.ts';
 import { withClient } from '../connection.ts';
 import { consumerFlags, formatOf, givenSettings, limitOf, printFailure } from '../console/consumer-flags.ts';

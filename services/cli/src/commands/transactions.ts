@@ -1,5 +1,5 @@
 import type { Admin, TopicPartition, TransactionToAbort } from '@naru/client';
-import { endHangingTransaction, type OpenTransaction, openTransactions, transactionFates } from '@naru/client';
+import { endHangingTransaction, type OpenTransaction, openTransactions, transactionFates } from '@naru/client/internal';
 import { type Command, CommandError } from '../command.ts';
 import { withClient } from '../connection.ts';
 import { parseFlags, UsageError, wholeNumber } from '../flags.ts';

@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import { type ConsumerRecord, type Deserializer, serdeNamed } from '@naru/client';
+import type { ConsumerRecord, Deserializer } from '@naru/client';
+import { serdeNamed } from '@naru/client/internal';
 import type { SchemaType } from '@naru/schema-registry';
 import { UsageError } from '../flags.ts';
 import { type GroupRecordText, groupRecordText } from '../group-record-text.ts';

@@ -2,8 +2,6 @@ import { createInterface } from 'node:readline';
 import {
   type Admin,
   type CurrentMoves,
-  defaultRebalanceThrottle,
-  describeRebalanceGoal,
   isRebalancing,
   type PlannedDirectoryMove,
   type RebalanceGoal,
@@ -11,6 +9,7 @@ import {
   type RebalanceProgress,
   type Rebalancer,
 } from '@naru/client';
+import { defaultRebalanceThrottle, describeRebalanceGoal } from '@naru/client/internal';
 import { CommandError } from '../command.ts';
 import { describeTopics } from '../connection.ts';
 import { remark } from '../flags.ts';

@@ -1,13 +1,11 @@
+import { type Admin, KafkaError, type TopicPartition } from '@naru/client';
 import {
-  type Admin,
   endHangingTransaction,
-  KafkaError,
   type OpenTransaction,
   openTransactions,
-  type TopicPartition,
   type TransactionFate,
   transactionFates,
-} from '@naru/client';
+} from '@naru/client/internal';
 import { CommandError } from '../command.ts';
 import { partitionName, partitionNames } from '../partitions.ts';
 

@@ -9,13 +9,13 @@ import type { ActiveProducer, PartitionProducers, TransactionDescription } from 
 
 const partitionName = ({ topic, partition }: TopicPartition): string => `${topic}-${partition}`;
 
-/** An open transaction, which blocks the `read_committed` consumers of a partition. @internal */
+/** An open transaction, which blocks the `read_committed` consumers of a partition. */
 export interface OpenTransaction extends TopicPartition {
   readonly producer: ActiveProducer;
   readonly start: bigint;
 }
 
-/** Throws the error of the first partition that could not be described. @internal */
+/** Throws the error of the first partition that could not be described. */
 export function openTransactions(described: readonly PartitionProducers[]): readonly OpenTransaction[] {
   return described.flatMap(({ topic, partition, error, producers }) => {
     if (error !== undefined) throw error;
@@ -32,7 +32,7 @@ export function openTransactions(described: readonly PartitionProducers[]): read
  * - running: its coordinator will end it.
  * - committed, aborted: it has ended, but the partition has lost the marker, as after an unclean election.
  * - probably-committed: the producer's last transaction was committed, but the epochs cannot show that it is this one.
- * - unknown: the coordinators have no outcome for it. @internal
+ * - unknown: the coordinators have no outcome for it.
  */
 export type TransactionFate =
   | {
@@ -41,7 +41,7 @@ export type TransactionFate =
     }
   | { readonly kind: 'unknown' };
 
-/** Asks the coordinators about open transactions. Throws unless all of them have responded. @internal */
+/** Asks the coordinators about open transactions. Throws unless all of them have responded. */
 export async function transactionFates(
   admin: Admin,
   open: readonly OpenTransaction[],
@@ -96,7 +96,7 @@ async function coordinatorsOf(admin: Admin): Promise<string | undefined> {
   return topic.partitions.map(({ leader, leaderEpoch }) => `${leader} ${leaderEpoch}`).join();
 }
 
-/** Writes the marker of a hanging transaction. @internal */
+/** Writes the marker of a hanging transaction. */
 export function endHangingTransaction(
   admin: Admin,
   { topic, partition, producer: { producerId, producerEpoch, coordinatorEpoch } }: OpenTransaction,

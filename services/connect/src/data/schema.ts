@@ -28,7 +28,7 @@ export interface Schema {
   readonly type: SchemaType;
   /** Whether the value may be null. The default is false. */
   readonly optional?: boolean;
-  /** The name of a struct or of a logical type. */
+  /** The name of a struct, or Kafka's name of a logical type, such as `org.apache.kafka.connect.data.Timestamp`. */
   readonly name?: string;
   /** The version of the named schema. */
   readonly version?: number;

@@ -1,4 +1,5 @@
-import { type Consumer, type ConsumerRecord, clientSettings, type TopicPartition } from '@naru/client';
+import type { Consumer, ConsumerRecord, TopicPartition } from '@naru/client';
+import { clientSettings } from '@naru/client/internal';
 import { partitionKey } from '../api/partition-key.ts';
 import type { TopicOffset } from '../api/record.ts';
 import type { SinkPlan } from '../plugins/plan.ts';

@@ -1,5 +1,4 @@
 import {
-  clientSettings,
   InvalidRecordError,
   type KafkaError,
   type Producer,
@@ -9,6 +8,7 @@ import {
   type SendCallback,
   SerializationError,
 } from '@naru/client';
+import { clientSettings } from '@naru/client/internal';
 import type { Awaitable } from '../api/connector.ts';
 import { ConnectError, DataError } from '../api/errors.ts';
 import type { ConnectRecord, SourceRecord, TopicOffset } from '../api/record.ts';

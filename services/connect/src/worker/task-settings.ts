@@ -1,4 +1,4 @@
-import { clientSettings } from '@naru/client';
+import { clientSettings } from '@naru/client/internal';
 import type { ConfigValues, Settings } from '@naru/config';
 import type { Properties } from '../api/plugin.ts';
 

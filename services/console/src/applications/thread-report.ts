@@ -1,5 +1,5 @@
 // Any member of a group can send these bytes, so nothing in them is trusted.
-import { decodeAssignment } from '@naru/client';
+import { decodeAssignment } from '@naru/kafka-protocol';
 import type { StreamsTask, Subtopology } from '../api/applications.ts';
 
 export type ReportedTask = Omit<StreamsTask, 'thread' | 'host'>;

@@ -1,4 +1,5 @@
-import { defaultRebalanceThrottle, isRebalancing, type RebalanceGoal } from '@naru/client';
+import { isRebalancing, type RebalanceGoal } from '@naru/client';
+import { defaultRebalanceThrottle } from '@naru/client/internal';
 import { HttpError } from '@naru/http';
 import { bytesText } from '../api/bytes-text.ts';
 import type { ApiRequest } from '../api-route.ts';

@@ -1,5 +1,5 @@
 import type { TopicPartition } from '@naru/client';
-import { type OpenTransaction, openTransactions, type TransactionFate, transactionFates } from '@naru/client';
+import { type OpenTransaction, openTransactions, type TransactionFate, transactionFates } from '@naru/client/internal';
 import { HttpError } from '@naru/http';
 import type { ApiRequest } from '../api-route.ts';
 import type { HangingTransaction, TransactionPage } from '../api-types.ts';

@@ -1,4 +1,4 @@
-import { clientSettings } from '@naru/client';
+import { clientSettings } from '@naru/client/internal';
 import { expect, test } from 'vitest';
 import { settingsOf } from './settings.ts';
 

@@ -1,4 +1,5 @@
-import { type ClientOptions, ConfigError, clientSettings } from '@naru/client';
+import { type ClientOptions, ConfigError } from '@naru/client';
+import { clientSettings } from '@naru/client/internal';
 import { camelCase, closest } from '@naru/config';
 import { type Duration, milliseconds } from '../duration.ts';
 import { TopologyError } from '../errors.ts';

@@ -1,4 +1,4 @@
-import { clientSettings } from '@naru/client';
+import { clientSettings } from '@naru/client/internal';
 import {
   clientKeysWithoutEffect,
   librdkafkaNames,

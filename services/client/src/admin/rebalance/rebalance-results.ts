@@ -148,7 +148,7 @@ export interface RebalanceProgress {
 
 /** Options of `Rebalancer.start`. */
 export interface StartRebalanceOptions extends AdminCallOptions {
-  /** Bytes per second for each receiving broker, or `Infinity`. Default: `defaultRebalanceThrottle`. */
+  /** Bytes per second for each receiving broker, or `Infinity`. Default: 50 MiB/s. */
   readonly throttle?: number | undefined;
 }
 
@@ -163,9 +163,6 @@ export interface WaitForRebalanceOptions {
   /** Ends the wait, but not the rebalance. */
   readonly signal?: AbortSignal | undefined;
 }
-
-/** 50 MiB/s. */
-export const defaultRebalanceThrottle: number = 50 * 2 ** 20;
 
 /** Whether a rebalance is running or is being cancelled. */
 export function isRebalancing({ state }: { readonly state: string }): boolean {

@@ -17,7 +17,6 @@ import { nameOf } from './plan-summary.ts';
 import { planRebalance } from './planner.ts';
 import {
   type CurrentMoves,
-  defaultRebalanceThrottle,
   isRebalancing,
   type PlannedMove,
   type RebalanceGoal,
@@ -27,6 +26,9 @@ import {
   type WaitForRebalanceOptions,
 } from './rebalance-results.ts';
 import { TimeEstimate } from './time-estimate.ts';
+
+/** 50 MiB/s. */
+export const defaultRebalanceThrottle: number = 50 * 2 ** 20;
 
 type Status = rebalancer.RebalanceStatus;
 

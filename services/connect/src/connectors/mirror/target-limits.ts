@@ -1,4 +1,5 @@
-import { type ConfigEntry, type ConsumerRecord, clientSettings } from '@naru/client';
+import type { ConfigEntry, ConsumerRecord } from '@naru/client';
+import { clientSettings } from '@naru/client/internal';
 import { type Compression, codecProblem, compressions, encodeBatch } from '@naru/record';
 import type { Properties } from '../../api/plugin.ts';
 import { bytesOf } from '../../api/record-bytes.ts';
