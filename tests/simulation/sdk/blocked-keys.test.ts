@@ -1,9 +1,8 @@
 // Tests `listBlockedKeys` against complete simulated brokers.
 import assert from 'node:assert/strict';
 import { type BlockedKeyList, PostponeError, type WorkerOptions } from '@naru/client';
-import { RpcError } from '@naru/rpc';
 import fc from 'fast-check';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { eventually, numbers, type Stage } from '../../conformance/on-kafka/stage.ts';
 import { createQueue, setGroup, startWorker } from '../../conformance/on-kafka/worker.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
@@ -135,7 +134,7 @@ test('at the end of the look-ahead, a count is a lower bound', async () => {
   expect(gaps).toMatchObject([{ reason: 'limit', message: expect.stringContaining(`up to ${44_999 - waiting} jobs`) }]);
 });
 
-test('a leader that is old or down, or a missing permission, hides only its part', () =>
+test('a leader that is down, or a missing permission, hides only its part', () =>
   play(3, async (stage, cluster) => {
     const admin = stage.client.admin();
     await setGroup(stage, 'q', 'share.auto.offset.reset', 'earliest');
@@ -150,11 +149,6 @@ test('a leader that is old or down, or a missing permission, hides only its part
       const message = expect.stringMatching(cause);
       expect(gaps).toMatchObject([{ reason: 'error', partitions: [{ topic: 'q', partition }], message }]);
     };
-    onTestFinished(() => void vi.restoreAllMocks());
-    vi.spyOn(cluster.broker(3).shares, 'findByName').mockImplementation(() => {
-      throw new RpcError('unimplemented', 'no such method: /naru.broker.v1.Shares/ListBlockedKeys');
-    });
-    await expectGap(/earlier release/);
     cluster.crashBroker(3);
     await expectGap(/are not known/);
     await stage.pause(15_000);

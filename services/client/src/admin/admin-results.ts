@@ -74,7 +74,7 @@ export interface ClusterDescription {
     readonly host: string;
     readonly port: number;
     readonly rack: string | undefined;
-    /** Equal for the brokers of one machine (`host.id`). Absent for Kafka, and for Naru before 0.5.0. */
+    /** Equal for the brokers of one machine (`host.id`). Absent for Kafka. */
     readonly hostId?: string;
     /** Whether the broker is down. Present only with `includeFencedBrokers`. */
     readonly isFenced?: boolean;

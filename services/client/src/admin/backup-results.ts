@@ -16,9 +16,9 @@ export interface BackupSettings {
 
 /** The state of a cluster's backup. */
 export interface BackupStatus {
-  /** `active`, `paused` (beside brokers of an earlier release), `suspended` (read-only) or `disabled`. */
+  /** `active`, `suspended` (read-only) or `disabled`. */
   readonly state: string;
-  /** Why the backup is paused or suspended, or why the latest round has no complete point. Otherwise empty. */
+  /** Why the backup is suspended, or why the latest round has no complete point. Otherwise empty. */
   readonly problem: string;
   readonly url: string;
   /** Distinguishes the backups in one store. */

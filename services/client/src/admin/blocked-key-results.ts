@@ -62,7 +62,7 @@ export interface BlockedKeyGap {
    * - `unread`: the leader reads keys only while a member wants more jobs, and a new leader reads them again.
    * - `limit`: the leader cannot look further ahead, or too many jobs are unfinished.
    * - `idle`: no member fetches from the leader.
-   * - `error`: the leader is not available, or runs a release before 0.9.0.
+   * - `error`: the leader is not available.
    */
   readonly reason: 'unread' | 'limit' | 'idle' | 'error';
   readonly partitions: readonly TopicPartition[];

@@ -21,6 +21,6 @@ export interface ConditionsDescription {
   readonly nodes: readonly NodeConditions[];
   /** The clock of the broker, in milliseconds since the epoch. */
   readonly timeMs: number;
-  /** The version of the broker's time zone rules, such as `2026e`. Brokers report it since release 0.7.0. */
+  /** The version of the broker's time zone rules, such as `2026e`. */
   readonly timeZoneData?: string | undefined;
 }

@@ -204,7 +204,7 @@ export class GroupAdmin {
     const error = toError(response);
     if (error !== undefined) throw error;
     return response.partitions.map(({ topic, partition, errorCode }) => {
-      // Kafka's protocol and brokers of 0.5.0 report this for an offset that was deleted together with its topic.
+      // Kafka's protocol reports this for an offset that was deleted together with its topic.
       if (errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return { topic, partition, error: undefined };
       return { topic, partition, error: toError({ errorCode, errorMessage: '' }, { topic, partition }) };
     });

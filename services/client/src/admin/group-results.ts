@@ -184,7 +184,7 @@ export interface ShareGroupOffset extends GroupOffsetOutcome {
   readonly lag: bigint | undefined;
   /** Undefined if the lag is unknown, and over Kafka's protocol. All counts except `dead` add up to the lag. */
   readonly counts: ShareRecordCounts | undefined;
-  /** Absent over Kafka's protocol, and with brokers before 0.5.0. */
+  /** Absent over Kafka's protocol. */
   readonly unprocessed?: UnprocessedJobCounts;
   /** The topic of the last dead letter that a worker has written, if the client may describe it. */
   readonly deadLetterTopic?: string;

@@ -63,7 +63,7 @@ export class PermissionAdmin {
         this.#preferred = index;
         return response;
       } catch (error) {
-        // During an upgrade, only some brokers know the request.
+        // An error counts only when each broker has been asked.
         if (limit.timeoutMs() < attemptMs / 3 || (attempt >= count && !(error as KafkaError).retriable)) throw error;
       }
     }

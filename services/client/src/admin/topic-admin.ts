@@ -156,12 +156,7 @@ export class TopicAdmin {
       deadlineMs: limit.deadlineMs(),
       signal: options.signal,
     });
-    return found.map((result, index) => {
-      // Releases without tiered storage take these two for a search by time, and return the first record.
-      const spec = queries[index]?.spec;
-      const isSearch = (spec === 'latest-tiered' || spec === 'earliest-pending-upload') && result.timestamp >= 0;
-      return { ...result, offset: result.offset < 0 || isSearch ? undefined : BigInt(result.offset) };
-    });
+    return found.map((result) => ({ ...result, offset: result.offset < 0 ? undefined : BigInt(result.offset) }));
   }
 
   /** Returns an id for the request, by which the broker recognizes a retry. */

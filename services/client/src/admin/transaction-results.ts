@@ -38,7 +38,7 @@ export interface TransactionDescription extends TransactionListing {
   readonly timeoutMs: number;
   /** When the open transaction began; undefined when none is open. */
   readonly startedAt: Date | undefined;
-  /** When the open or the last transaction began. Brokers before release 0.4.0 do not report it over gRPC. */
+  /** When the open or the last transaction began. */
   readonly lastStartedAt?: Date;
   /** The id and epoch in the records of the transaction whose outcome `state` is, if they identify it. @internal */
   readonly decided?: { readonly id: number; readonly epoch: number };

@@ -287,7 +287,7 @@ export class MetadataCache {
       return (
         old?.topicId === topic.topicId &&
         old.partitions.length === topic.partitions.length &&
-        // Older brokers report no leader epochs.
+        // Older brokers of Apache Kafka report no leader epochs.
         topic.partitions.every(
           (p, i) =>
             p.leaderEpoch === old.partitions[i]?.leaderEpoch &&

@@ -1,4 +1,3 @@
-import type { schedules } from '@naru/rpc';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ProducerConfig } from '../config.ts';
 import { IllegalStateError } from '../errors.ts';
@@ -59,8 +58,9 @@ export class RecordScheduler<K, V> {
     };
     const result = await this.changes.submit(topic, { id, schedule, sendNow: false }, { ...limits, bytes, prepare });
     const stored = { topic, partition: schedule.partition, id, dueAt: result.dueMs, replaced: result.wasWaiting };
-    const warning = timing.recurrence && ignoredTime(id, schedule, result);
-    if (warning === undefined) return stored;
+    if (!result.isAtIgnored) return stored;
+    const kept = `the repeating record ${JSON.stringify(id)} keeps its next time`;
+    const warning = `${kept}, so 'at' was not applied; add 'reschedule: true' to move it`;
     if (!this.#warned.has(warning)) {
       if (this.#warned.size >= warningsMax) this.#warned.clear();
       this.#warned.add(warning);
@@ -101,16 +101,4 @@ export class RecordScheduler<K, V> {
       await metadata.nextRefresh(deadlineMs);
     }
   }
-}
-
-/** Returns the warning for a rule that has not received the time of its declaration. */
-function ignoredTime(
-  id: string,
-  { atMs = 0, reschedule }: schedules.NewSchedule,
-  { isAtIgnored, wasWaiting, dueMs }: schedules.ScheduleChangeResult,
-): string | undefined {
-  const kept = `the repeating record ${JSON.stringify(id)} keeps its next time`;
-  if (isAtIgnored) return `${kept}, so 'at' was not applied; add 'reschedule: true' to move it`;
-  if (isAtIgnored === false || !wasWaiting || !(reschedule || dueMs < atMs)) return undefined;
-  return `${kept} unless its rule has changed, because the broker runs release 0.6.0; cancel the record first`;
 }

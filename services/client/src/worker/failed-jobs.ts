@@ -51,11 +51,10 @@ export class FailedJobs<K, V> {
   add(attempt: Attempt, { error, isFinal = false }: Failure): void {
     const { cluster, lifetime, options, deadLetter, outages, deliveryLimit } = this.#parts;
     const { job, serial } = attempt;
-    const { deliveryCount, failureCount, isSuspect } = job.delivery;
-    // Older leaders count only deliveries. Those of a suspect include crashes, which must not use its attempts.
+    const { deliveryCount, failureCount } = job.delivery;
+    // Kafka's protocol counts only deliveries.
     const failures = failureCount === undefined ? deliveryCount : failureCount + 1;
-    const attempts = failureCount === undefined && isSuspect ? undefined : options.retry?.attempts;
-    const isLast = isFinal || failures >= Math.min(attempts ?? Infinity, deliveryLimit());
+    const isLast = isFinal || failures >= Math.min(options.retry?.attempts ?? Infinity, deliveryLimit());
     const fields = { err: error, ...placeOf(job.origin), attempt: deliveryCount };
     const verdict = isFinal ? 'give-up' : lifetime.onFailure(isLast);
     let postponedMs: number | undefined;
@@ -105,13 +104,13 @@ export class FailedJobs<K, V> {
   async #postpone(attempt: Attempt, error: unknown, delayMs: number, excusedBy?: OutageDetector): Promise<void> {
     const { job } = attempt;
     const { deadLetter, deliveryLimit } = this.#parts;
-    if (job.holder.isExtended) return job.acknowledge(ackTypes.postpone, delayMs);
+    if (!this.#isKafka) return job.acknowledge(ackTypes.postpone, delayMs);
     await this.#delay(job, delayMs, excusedBy);
     // Over Kafka's protocol, the group would discard a job that is returned in its last delivery.
-    const isLast = this.#isKafka && job.delivery.deliveryCount >= deliveryLimit();
+    const isLast = job.delivery.deliveryCount >= deliveryLimit();
     if (isLast && deadLetter !== undefined && this.#parts.lifetime.isClosing && !job.isEnded)
       return this.#reject(attempt, error);
-    if (!this.#isKafka || this.#parts.lifetime.isClosing || job.isEnded) return job.acknowledge(ackTypes.return);
+    if (this.#parts.lifetime.isClosing || job.isEnded) return job.acknowledge(ackTypes.return);
     // Kafka's protocol cannot return a record without using a delivery.
     job.moveTo('waiting');
     this.#parts.requeue(job);

@@ -26,7 +26,6 @@ interface QueueParts {
   readonly rateLimit: RateLimit | undefined;
   readonly outages: OutageDetector | undefined;
   readonly superseded: SupersededJobs | undefined;
-  deliveryLimit(): number;
   /** Resolves when the job no longer occupies a handler. */
   run(job: Job, isAlone: boolean): Promise<void>;
   wake(): void;
@@ -98,9 +97,9 @@ export class JobQueue implements Neighbour {
     const sinceMs = this.#parts.cluster.nowMs();
     const isUnwanted = this.#canReturn && (isStale || this.#parts.lifetime.isClosing || this.isPaused);
     for (const job of jobs) {
-      const { isSuspect, isLast, deliveryCount } = job.delivery;
+      const { isSuspect, isLast } = job.delivery;
       if (isSuspect) this.#suspect = job;
-      const mustRunAlone = isSuspect && (isLast ?? deliveryCount >= this.#parts.deliveryLimit());
+      const mustRunAlone = isSuspect && isLast;
       if (isUnwanted || (mustRunAlone && !this.#isolation.admit(this, job, sinceMs))) job.acknowledge(ackTypes.return);
       else if (mustRunAlone) this.#waiting.insert(0, { job, sinceMs });
       else this.#waiting.push({ job, sinceMs });

@@ -139,7 +139,7 @@ export class JobRunner<K, V> {
       const message = `${job} has used its ${delivery.deliveryCount} deliveries; ${cause}`;
       return { error: new DeliveryLimitError(message, record), isFinal: true };
     }
-    if (isAlone && holder.isExtended) await abortable(holder.isolate(job), attempt.controller.signal);
+    if (isAlone) await abortable(holder.isolate(job), attempt.controller.signal);
     let applied: unknown;
     try {
       applied = this.#parts.deserializers.apply(record);

@@ -27,8 +27,6 @@ export type AcquiredRecord = Pick<Job, 'record' | 'delivery' | 'undecodable' | '
 
 /** The session that holds the lock of a job. */
 export interface LockHolder {
-  /** Whether the leader knows the acknowledgements `postpone` and `isolate`, which Naru 0.4 and Kafka do not. */
-  readonly isExtended: boolean;
   onAcknowledged(job: Job): void;
   /** Tells the leader that the job runs alone, so that a crash counts against it. Resolves with the response. */
   isolate(job: Job): Promise<void>;

@@ -123,7 +123,7 @@ export class OutageDetector {
 
   /**
    * Whether a job that the worker has kept locked for this time should wait further, because other jobs supply the
-   * probes. This stands in for `prefers_new` on older leaders, which deliver failed jobs first.
+   * probes. This stands in for `prefers_new` over Kafka's protocol, which delivers failed jobs first.
    */
   prolongs(heldMs: number): boolean {
     const hasProbes = this.#cluster.nowMs() < (this.probes?.nextStartMs ?? -Infinity) + this.#probeIntervalMs;

@@ -33,7 +33,6 @@ const renewedPart = 1 / 3;
  */
 export class PartitionLocks implements LockHolder {
   readonly place: SharedPartition;
-  isExtended = false;
   readonly #events: LockEvents;
   readonly #active: Set<PartitionLocks>;
   /** The latest delivery of each record. An earlier one can only be `sent` or `ended`. */

@@ -78,7 +78,7 @@ export class ShareMembership {
     const transient: number[] = [UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, GROUP_ID_NOT_FOUND, UNKNOWN_SERVER_ERROR];
     if (this.#left.signal.aborted) return;
     if (cause instanceof UnsupportedVersionError) {
-      const needs = 'a worker needs share groups, which Naru has after 0.3 and Apache Kafka since 4.2';
+      const needs = 'a worker needs share groups, which Apache Kafka has since 4.2';
       throw new UnsupportedVersionError(`${needs}: ${message}`, { cause });
     }
     if (code === GROUP_ID_NOT_FOUND && this.epoch === 0) {

@@ -24,7 +24,7 @@ export interface SessionParts extends LockEvents {
   /** A stale delivery has taken so long, as in a stalled process, that other workers may have run its jobs. */
   onJobs(jobs: readonly Job[], isStale: boolean): void;
   /** Called with what each delivery reveals about the group's settings. */
-  onSettings(settings: Pick<shares.ShareFetchResponse, 'lockDurationMs' | 'readCommitted' | 'revision'>): void;
+  onSettings(settings: Pick<shares.ShareFetchResponse, 'lockDurationMs' | 'readCommitted'>): void;
   /** The session has ended, or a partition has left it. */
   onError(error: KafkaError): void;
 }
@@ -48,8 +48,6 @@ export interface OpenDemand {
   readonly reservedCount: number;
 }
 
-/** The revision of the share protocol that the worker implements. */
-export const sessionRevision = 1;
 /** After this time without a due response, the worker turns to other leaders. */
 const overdueMs = 1_000;
 /** A leader holds ordered jobs while it calls its coordinator. After this time, the worker also asks other leaders. */
@@ -262,7 +260,7 @@ export class ShareSession {
   }
 
   #onDelivery(response: shares.ShareFetchResponse): void {
-    const { requestId, partitions, hasMore, revision = 0 } = response;
+    const { requestId, partitions, hasMore } = response;
     const { cluster, start } = this.#parts;
     const { held = [], sentMs = 0 } = this.#demands.get(requestId) ?? {};
     const nowMs = cluster.nowMs();
@@ -274,7 +272,6 @@ export class ShareSession {
       const key = keyOf(result);
       const locks = this.#locks.get(key);
       if (locks === undefined) continue;
-      locks.isExtended = revision >= sessionRevision;
       const keyConcurrency = result.keyConcurrency ?? (start.ordersByKey ? 1 : undefined);
       this.#isOrdered ||= keyConcurrency !== undefined;
       const { records, gaps } = this.#batches.read(locks.place.topic, result, held, keyConcurrency !== undefined);

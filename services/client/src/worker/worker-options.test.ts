@@ -37,7 +37,7 @@ test.each([-1, Number.NaN, 13 * 3_600_000, '5'])('a job cannot be postponed by %
   expect(() => new PostponeError(delayMs as number)).toThrow(/at most 12 hours.*producer\.schedule/);
 });
 
-test('a worker fails on a release without share groups', async () => {
+test('a worker fails on brokers without share groups', async () => {
   const groups = new ScriptedGroups();
   const cluster = await ScriptedCluster.start(1, 1, (id) => groups.services(id));
   const worker = cluster.client().worker(valid, () => {});

@@ -1,3 +1,4 @@
+import { errorCodes } from '@naru/kafka-protocol';
 import type { shares } from '@naru/rpc';
 import { Alarm, formatMs, randomUuid } from '@naru/runtime';
 import { captureContext } from '../async-context.ts';
@@ -8,7 +9,13 @@ import { until } from '../consumer/groups/processed-commits.ts';
 import { callingHandlerMs } from '../consumer/record-runner.ts';
 import type { ConsumerRecord } from '../consumer-record.ts';
 import { channels } from '../diagnostics/channels.ts';
-import { AuthorizationError, ConfigError, IllegalStateError, type KafkaError } from '../errors.ts';
+import {
+  AuthorizationError,
+  ConfigError,
+  IllegalStateError,
+  type KafkaError,
+  UnsupportedVersionError,
+} from '../errors.ts';
 import type { ReturnedGeneratorError } from '../rules/returned-work.ts';
 import { checkOptions } from '../usage.ts';
 import { DeliveryLimit } from './delivery-limit.ts';
@@ -16,13 +23,11 @@ import { GroupSettings, uncommittedError } from './group-settings.ts';
 import type { Job } from './job.ts';
 import { JobQueue } from './job-queue.ts';
 import { JobRunner, type JobRunnerParts } from './job-runner.ts';
-import { isOrderRefusal, unorderedError } from './key-order.ts';
 import { Leaders } from './leaders.ts';
 import { OutageDetector } from './outage-detector.ts';
 import { RateLimit } from './rate-limit.ts';
 import { RunningKeys } from './running-keys.ts';
 import { ShareMembership } from './share-membership.ts';
-import { sessionRevision } from './share-session.ts';
 import { StallLimit } from './stall-limit.ts';
 import { SupersededJobs } from './superseded-jobs.ts';
 import { copyOfOptions, type JobOutcome } from './worker-options.ts';
@@ -139,7 +144,6 @@ export class Worker<K = Buffer, V = Buffer> {
       start: this.#sessionStart(),
       prepare: (brokerId) => (isKafka() ? settings?.secureAt(brokerId) : undefined),
       onSettings: (applied) => {
-        this.#checkOrder(applied.revision ?? 0);
         this.#lockDurationMs = applied.lockDurationMs || this.#lockDurationMs;
         if (config.insistsOnCommitted && !isKafka() && !applied.readCommitted) this.#fail(uncommittedError(config));
       },
@@ -230,7 +234,7 @@ export class Worker<K = Buffer, V = Buffer> {
     const readCommitted = config['isolation.level'] === 'read_committed';
     return {
       ...this.#name,
-      revision: sessionRevision,
+      revision: 1,
       readCommitted,
       readUncommitted: !readCommitted,
       ordersByKey: options.orderBy && true,
@@ -243,14 +247,11 @@ export class Worker<K = Buffer, V = Buffer> {
     return this.#parts.lifetime.phase !== 'open';
   }
 
-  /** A closing worker returns the jobs that it receives. */
-  #checkOrder(revision?: number): void {
-    const error = this.#parts.options.orderBy && unorderedError(this.#parts.cluster, revision);
-    if (error) this.#fail(error);
-  }
-
   #route(): void {
-    this.#checkOrder();
+    if (this.#parts.options.orderBy && this.#parts.cluster.connections.protocol === 'kafka') {
+      const fix = "connect to Naru with protocol: 'naru', or use consumer.run({ orderBy: 'key' })";
+      this.#fail(new UnsupportedVersionError(`Kafka's protocol cannot order the jobs of a worker by key: ${fix}`));
+    }
     if (!this.#isClosing) this.#leaders.route(this.#membership.assignment);
   }
 
@@ -310,7 +311,7 @@ export class Worker<K = Buffer, V = Buffer> {
   #onError(error: KafkaError): void {
     const { metadata, problems, config } = this.#parts.cluster;
     if (error.fatal || error instanceof AuthorizationError || error instanceof ConfigError) this.#fail(error);
-    if (this.#parts.options.orderBy && isOrderRefusal(error)) this.#fail(error);
+    if (this.#parts.options.orderBy && error.code === errorCodes.INVALID_CONFIG) this.#fail(error);
     // An error that does not recur at the next retry expires before it is logged.
     const expiryMs = 2 * config['retry.backoff.max.ms'];
     problems.report('fetch', () => `cannot fetch jobs: ${error.message}`, { expiryMs, logAfterMs: 2 * expiryMs });

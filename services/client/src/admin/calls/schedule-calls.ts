@@ -125,7 +125,7 @@ async function scheduledTopics(cluster: Cluster, deadlineMs: number): Promise<Sc
       );
       return [...byName.values()].sort((a, b) => (a.topic < b.topic ? -1 : 1));
     }
-    // Once a broker has responded, the error of an earlier release must not suggest that nothing is scheduled.
+    // Once a broker has responded, the error of another must not suggest that nothing is scheduled.
     const error = responses.length === 0 ? errors[0] : undefined;
     const pauseMs = cluster.retryPauseMs(attempt, errors.find(Boolean));
     if (error?.retriable === false || cluster.nowMs() + pauseMs >= deadlineMs) {

@@ -42,7 +42,7 @@ export class MoveSurvey {
     };
   }
 
-  /** Returns the conditions that can delay moves, as sentences. Brokers of earlier releases report none. */
+  /** Returns the conditions that can delay moves, as sentences. */
   async conditions(brokerIds: readonly number[], except?: string): Promise<string[]> {
     const described = await this.#askEach(brokerIds, (broker, limit) =>
       this.#sources.brokers.describeConditions({ broker, movesOnly: true }, limit),

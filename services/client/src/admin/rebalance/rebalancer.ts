@@ -63,7 +63,7 @@ export class Rebalancer {
   plan(goal: RebalanceGoal, options: AdminCallOptions = {}): Promise<RebalancePlan> {
     return this.#calls.run(reads('rebalancer.plan'), options, async (limit) => {
       mustBe(isGoal(goal), `rebalancer.plan takes a goal: ${goalForms}`);
-      // Apache Kafka and earlier releases have no rebalances, but they can execute the moves as reassignments.
+      // Apache Kafka has no rebalances, but it can execute the moves as reassignments.
       const status = await this.#describe(limit).catch((error: unknown) => {
         if (error instanceof UnsupportedVersionError) return undefined;
         throw error;
