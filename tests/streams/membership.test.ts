@@ -2,9 +2,9 @@
 import { type Assignor, ConfigError, InconsistentGroupProtocolError } from '@naru/client';
 import { StreamsBuilder, TopologyError } from '@naru/streams';
 import { describe, expect, test } from 'vitest';
-import { eagerAssignor } from '../../services/streams/src/assignment/eager-assignor.ts';
+import { rangeAssignor } from '../../services/client/src/consumer/groups/assignors/range.ts';
 import { ApplicationStoppedError } from '../../services/streams/src/assignment/errors.ts';
-import { copying, counting, session, TestGroup, type TestThread, text } from './group-members.ts';
+import { copying, session, TestGroup, type TestThread, text } from './group-members.ts';
 
 /** A plain consumer in the application's group. */
 function stranger(group: TestGroup, assignor: Assignor) {
@@ -18,7 +18,6 @@ function stranger(group: TestGroup, assignor: Assignor) {
   return { consumer, ended };
 }
 
-const eager = eagerAssignor({ topology: counting(), applicationId: 'app' });
 const generationOf = (thread: TestThread): number => thread.membership.consumer.groupMetadata().generation;
 
 describe.each(['classic', 'streams'] as const)('with the %s protocol', (groupProtocol) => {
@@ -138,7 +137,7 @@ describe.each(['classic', 'streams'] as const)('with the %s protocol', (groupPro
 
   test("a member with Java's assignor in the group is an error that says what to do", async () => {
     const group = await TestGroup.start({ groupProtocol });
-    const { consumer } = stranger(group, { ...eager, name: 'stream' });
+    const { consumer } = stranger(group, { ...rangeAssignor, name: 'stream' });
     await group.cluster.sim.runUntil(() => consumer.assignment().length > 0);
     const error = await group.errorOf(group.join('a'));
     expect(error).toBeInstanceOf(InconsistentGroupProtocolError);
@@ -201,7 +200,7 @@ describe('a classic group', () => {
     const group = await TestGroup.start();
     const a = group.join('a');
     await group.until(4);
-    const { consumer } = stranger(group, { ...eager, name: 'naru-streams-cooperative' });
+    const { consumer } = stranger(group, { ...rangeAssignor, name: 'naru-streams-cooperative' });
     await group.wait(2_000);
     expect([consumer.health().status, consumer.assignment(), a.revoked, a.error]).toEqual([
       'stable',
@@ -209,23 +208,6 @@ describe('a classic group', () => {
       [],
       undefined,
     ]);
-  });
-
-  test('shares tasks with eager instances, and rejects them once it rebalances cooperatively', async () => {
-    const group = await TestGroup.start({ numStandbyReplicas: 1 });
-    const { consumer } = stranger(group, eager);
-    await group.cluster.sim.runUntil(() => consumer.assignment().length === 4);
-    const a = group.join('a');
-    await group.until(2);
-    expect([...a.open, ...consumer.assignment().map(({ partition }) => `0_${partition}`)]).toSatisfy(
-      (ids: string[]) => new Set(ids).size === ids.length,
-    );
-    await group.done(consumer.close());
-    await group.until(4);
-    group.join('b');
-    await group.until(2, 2);
-    expect(a.standby).toHaveLength(2);
-    expect(await group.done(stranger(group, eager).ended)).toBeInstanceOf(InconsistentGroupProtocolError);
   });
 });
 

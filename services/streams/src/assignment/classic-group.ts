@@ -7,7 +7,6 @@ import {
 } from '@naru/client';
 import type { Timer } from '@naru/runtime';
 import { TopologyError } from '../errors.ts';
-import { eagerAssignor } from './eager-assignor.ts';
 import { ApplicationStoppedError } from './errors.ts';
 import { GroupLeader } from './group-leader.ts';
 import type { GroupProtocol } from './group-protocol.ts';
@@ -63,9 +62,6 @@ export class ClassicGroup implements GroupProtocol {
     this.#consumer = consumer;
     this.#handover = handover;
     this.#leader = new GroupLeader(options);
-    const onAssignment = (received: ReceivedAssignment): void => {
-      this.#received = received;
-    };
     this.joining = {
       kind: 'classic',
       report: options.report,
@@ -75,17 +71,17 @@ export class ClassicGroup implements GroupProtocol {
           protocols: ['cooperative'],
           userData: () => this.#subscription(),
           assign: (_, members) => this.#leader.assign(members),
-          onAssignment,
+          onAssignment: (received) => {
+            this.#received = received;
+          },
         },
       ],
-      predecessor: { ...eagerAssignor(options), onAssignment },
     };
   }
 
   get isStopKnown(): boolean {
     if (this.#deliveredAtMs === undefined || this.#consumer.health().status !== 'stable') return false;
-    // The eager assignor cannot propagate a shutdown request, so there is nothing to wait for.
-    const isTold = this.#info.errorCode === assignorErrors.shutdown || this.#received.userData === null;
+    const isTold = this.#info.errorCode === assignorErrors.shutdown;
     return isTold && this.#options.runtime.clock.monotonicMs() - this.#deliveredAtMs >= stopLingerMs;
   }
 
@@ -171,9 +167,9 @@ export class ClassicGroup implements GroupProtocol {
   async #renewIfOld({ hosts }: TaskAssignment): Promise<void> {
     const { endpoint } = this.#options;
     const { userData, isLeader } = this.#received;
-    if (userData === null) this.#rebalance('the group may no longer need the eager assignor');
+    if (userData === null) this.#rebalance('the previous run had no assignment');
     else if (Boolean(this.#options.merges) !== Boolean(this.#info.merges))
-      this.#rebalance('the members may have changed their release');
+      this.#rebalance('the members may have started or stopped merging');
     else if (endpoint !== undefined && !hosts.has(endpoint)) this.#rebalance('the endpoint has changed');
     // If the check fails, the rebalance finds the cause and reports it.
     else if (isLeader && !(await this.#leader.isAssignmentComplete().catch(() => false)))

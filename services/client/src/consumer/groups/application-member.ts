@@ -1,6 +1,6 @@
 import type { KafkaError } from '../../errors.ts';
 import type { TopicPartition } from '../../topic-partition.ts';
-import type { Assignor, GroupAssignor } from './assignors/assignor.ts';
+import type { GroupAssignor } from './assignors/assignor.ts';
 
 /** @internal Chooses topics by their names, like a pattern. */
 export interface TopicFilter {
@@ -15,11 +15,6 @@ export interface ClassicProtocol {
   /** Returns the member's description of itself, which is sent with each heartbeat. */
   readonly report?: (() => string) | undefined;
   readonly assignors: readonly GroupAssignor[];
-  /**
-   * The eager assignor of older members. It is offered only while this member owns no partitions, so the group uses it
-   * until the last older member has left, and one rolling restart is sufficient.
-   */
-  readonly predecessor?: Assignor;
 }
 
 /** @internal A topic that the coordinator creates. The coordinator chooses any number that is 0. */

@@ -29,8 +29,7 @@ export class ClassicRebalancer implements Rebalancer {
   readonly #config: ConsumerConfig;
   readonly #parts: RebalancerParts;
   readonly #assignors: readonly GroupAssignor[];
-  readonly #predecessor: GroupAssignor | undefined;
-  #protocol: RebalanceProtocol;
+  readonly #protocol: RebalanceProtocol;
   #isStable = false;
   #rejoinReason: string | undefined;
   #onRejoinWanted: (() => void) | undefined;
@@ -40,14 +39,13 @@ export class ClassicRebalancer implements Rebalancer {
   constructor(
     cluster: Cluster,
     config: ConsumerConfig,
-    { assignors, predecessor, report }: ClassicProtocol,
+    { assignors, report }: ClassicProtocol,
     parts: RebalancerParts,
   ) {
     this.#cluster = cluster;
     this.#config = config;
     this.#parts = parts;
     this.#assignors = assignors;
-    this.#predecessor = predecessor;
     this.#protocol = protocolOf(assignors);
     this.membership = new ClassicMembership(cluster, config, {
       ...parts,
@@ -111,8 +109,7 @@ export class ClassicRebalancer implements Rebalancer {
     const { partitions, userData } = decodeAssignment(outcome.assignment);
     topics.watch(outcome.isLeader);
     const { generation } = this.membership.identity;
-    const chosen = [...this.#assignors, this.#predecessor].find((one) => one?.name === outcome.protocolName);
-    this.#protocol = outcome.protocolName === this.#predecessor?.name ? 'eager' : protocolOf(this.#assignors);
+    const chosen = this.#assignors.find(({ name }) => name === outcome.protocolName);
     const assignment = { partitions: structuredClone(partitions), userData, generation, isLeader: outcome.isLeader };
     catchIfPromise(chosen?.onAssignment?.(assignment), (err) =>
       this.#cluster.logger.error({ err }, 'onAssignment failed'),
@@ -140,10 +137,7 @@ export class ClassicRebalancer implements Rebalancer {
       rackId: this.#config['client.rack'] || null,
     };
     const state = { topics: topics.topics, lastAssigned: this.#lastAssigned, generation: this.#assignedGeneration };
-    const offered = [...this.#assignors];
-    // An eager leader assumes that all partitions are free.
-    if (this.#predecessor !== undefined && host.assignment().length === 0) offered.push(this.#predecessor);
-    const protocols = offered.map((assignor) => ({
+    const protocols = this.#assignors.map((assignor) => ({
       name: assignor.name,
       metadata: encodeSubscription({ ...subscription, userData: assignor.userData?.(structuredClone(state)) ?? null }),
     }));
@@ -151,7 +145,7 @@ export class ClassicRebalancer implements Rebalancer {
       protocols,
       reason: this.#rejoinReason ?? 'the consumer subscribed',
       assign: (name, members) =>
-        assignGroup(offered, name, members, {
+        assignGroup(this.#assignors, name, members, {
           count: (topicNames) => topics.count(topicNames),
           logger: this.#cluster.logger,
         }),
