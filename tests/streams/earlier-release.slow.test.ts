@@ -11,66 +11,8 @@ import { releases } from '../compatibility/releases.ts';
 import { defaults, type Instance, text, World } from './simulated-world.ts';
 import { LookupRun, lookupCases, restartWithBacklog } from './table-lookups.ts';
 
-const total = 200;
-const earlier = (version: keyof typeof releases = '0.5.0'): Promise<typeof current> =>
+const earlier = (version: keyof typeof releases): Promise<typeof current> =>
   import(pathToFileURL(`${checkOutRelease(releases[version])}/services/streams/src/index.ts`).href);
-
-/** One input partition is slow, so that readers have processed records far beyond their committed offsets. */
-function launch(world: World, library: typeof current, options: Partial<current.StreamsOptions>): Instance {
-  return world.launch(
-    ({ runtime }) => {
-      const builder = new library.StreamsBuilder();
-      builder
-        .stream('in', text)
-        .peek(({ timestamp }) => (timestamp % 2 === 0 ? sleep(runtime.timers, 200) : undefined))
-        .groupBy(({ value }) => value, text)
-        .windowedBy(library.windows.tumbling({ size: '1h', grace: 0 }))
-        .count({ caching: false })
-        .toStream()
-        .map(({ key, value }) => ({ key: key.key, value: String(value) }))
-        .to('out', text);
-      return builder.build();
-    },
-    options,
-    library.Streams,
-  );
-}
-
-describe.runIf(isInHistory(releases['0.5.0']))('release 0.5.0', () => {
-  test.each(['classic', 'streams'] as const)(
-    'repeats no record when it joins a %s group in a backlog',
-    async (groupProtocol) => {
-      const library = await earlier();
-      const world = await World.start(['in', 'out']);
-      const records = Array.from({ length: total }, (_, i) => ({
-        key: 'k',
-        value: `${i}`,
-        timestamp: i,
-        partition: i % 2,
-      }));
-      await world.write('in', ...records);
-      const { app } = launch(world, current, { groupProtocol });
-      await world.sim.runUntil(() => app.tasks.active.length > 0);
-      await world.sim.runFor(2_000);
-      const joined = launch(world, library, { groupProtocol });
-      await world.settle();
-      expect(joined.app.tasks.active).toHaveLength(2);
-      expect((await world.read('out')).sort()).toEqual(records.map(({ value }) => `${value}=1`).sort());
-      expect(app.health().reasons).toEqual([expect.stringContaining('before 0.6.0')]);
-    },
-  );
-
-  test('is no longer reported when its last static member has been upgraded', async () => {
-    const library = await earlier();
-    const world = await World.start(['in', 'out']);
-    const [first, last] = [launch(world, current, { instanceId: 'a' }), launch(world, library, { instanceId: 'b' })];
-    await world.sim.runUntil(() => first.app.health().status === 'degraded' && last.app.state === 'running');
-    await world.sim.complete(last.app.close());
-    const upgraded = launch(world, current, { instanceId: 'b' });
-    await world.sim.runFor(3_000);
-    expect([first, upgraded].map(({ app }) => app.health().status)).toEqual(['running', 'running']);
-  });
-});
 
 describe.runIf(isInHistory(releases['0.9.1']))('release 0.9.1 with its default guarantee', () => {
   test.each(['classic', 'streams'] as const)(
@@ -134,7 +76,7 @@ describe.runIf(isInHistory(releases['0.6.0']))('with a looked-up table, every ev
   });
 
   test.each(newer)('in a rolling upgrade and downgrade: $join, seed $seed', async (given) => {
-    const library = await earlier('0.6.0');
+    const library = await earlier('0.9.1');
     const run = await LookupRun.start({ ...given, instances: 2 }, library);
     for (const next of [current, current, library, library, current, current]) {
       await run.leaveRecords(6, 1);

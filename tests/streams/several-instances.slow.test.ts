@@ -10,8 +10,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Client, serdes } from '@naru/client';
 import type { StreamsOptions } from '@naru/streams';
 import { afterAll, describe, expect, test } from 'vitest';
-import { checkOutRelease, isInHistory } from '../compatibility/release-code.ts';
-import { releases } from '../compatibility/releases.ts';
 import { startLocalCluster } from '../harness/local-cluster.ts';
 import { createTopic } from '../harness/topics.ts';
 import { waitUntil } from '../harness/wait.ts';
@@ -67,17 +65,14 @@ class Application {
     return this.#instances.flatMap(({ lines }) => lines.filter((line) => line !== 'processing')).join('\n');
   }
 
-  start(name: string, root = join(import.meta.dirname, '..', '..')): Instance {
+  start(name: string): Instance {
     const options = {
       ...this.#options,
       applicationId: this.#id,
       bootstrapServers,
       stateDir: join(this.#directory, name),
     };
-    const argv = [
-      join(import.meta.dirname, 'window-count-instance.ts'),
-      JSON.stringify({ ...this.#windows, root, options }),
-    ];
+    const argv = [join(import.meta.dirname, 'window-count-instance.ts'), JSON.stringify({ ...this.#windows, options })];
     const child = spawn(process.execPath, argv, { stdio: ['ignore', 'pipe', 'inherit'] });
     const instance: Instance = { process: child, lines: [] };
     createInterface(child.stdout).on('line', (line) => instance.lines.push(line));
@@ -202,23 +197,4 @@ describe('every window equals the plain count', { concurrent: true, timeout: 600
     app.start('a');
     await app.expectExactCounts();
   });
-
-  test.runIf(isInHistory(releases['0.5.0'])).each(['classic', 'streams'] as const)(
-    'an instance of 0.5.0 joins and leaves a %s group',
-    async (groupProtocol) => {
-      // The grace period covers the handovers, as release 0.5.0 requires.
-      await using app = await Application.create(10_000, 120_000, { groupProtocol });
-      const current = app.start('a');
-      app.startTraffic();
-      await app.until(() => hasTasks(current));
-      expect(app.log).not.toContain('before 0.6.0');
-      const earlier = app.start('b', checkOutRelease(releases['0.5.0']));
-      await app.until(() => hasTasks(earlier) && tasksOf(current).endsWith('degraded'));
-      expect(app.log).toContain('an instance runs a release before 0.6.0');
-      await delay(3_000);
-      await end(earlier, 'SIGTERM');
-      await app.until(() => tasksOf(current) === 'tasks: 8 running');
-      await app.expectExactCounts();
-    },
-  );
 });

@@ -2,28 +2,25 @@
  * An instance that counts the values of a topic in windows, for tests that kill it. Its argument is an `InstanceSetup`
  * as JSON. It prints its warnings, and `processing` after each 1,000 records of its input.
  */
-import { pathToFileURL } from 'node:url';
+
+import { Streams, StreamsBuilder, type StreamsOptions, serdes, windows } from '@naru/streams';
 import { silentLogger } from '../../services/client/src/logger.ts';
-import type * as Library from '@naru/streams';
 
 export interface InstanceSetup {
-  /** The checkout whose Streams runs. */
-  readonly root: string;
   readonly size: number;
   readonly grace: number;
-  readonly options: Library.StreamsOptions;
+  readonly options: StreamsOptions;
 }
 
-const { root, size, grace, options }: InstanceSetup = JSON.parse(process.argv[2] as string);
-const library: typeof Library = await import(pathToFileURL(`${root}/services/streams/src/index.ts`).href);
-const text = { key: library.serdes.string(), value: library.serdes.string() };
-const builder = new library.StreamsBuilder();
+const { size, grace, options }: InstanceSetup = JSON.parse(process.argv[2] as string);
+const text = { key: serdes.string(), value: serdes.string() };
+const builder = new StreamsBuilder();
 let count = 0;
 builder
   .stream(`${options.applicationId}.in`, text)
   .peek(() => (++count % 1_000 === 0 ? console.log('processing') : undefined))
   .groupBy(({ value }) => value, text)
-  .windowedBy(library.windows.tumbling({ size, grace }))
+  .windowedBy(windows.tumbling({ size, grace }))
   .count()
   .suppress({ until: 'window-closes' })
   .toStream()
@@ -31,9 +28,9 @@ builder
   .to(`${options.applicationId}.out`, text);
 
 const logger = { ...silentLogger, warn: (_: object, message: string) => console.log(message) };
-const app = new library.Streams(builder.build(), { ...options, logger });
+const app = new Streams(builder.build(), { ...options, logger });
 app.on('tasks', ({ active, isRebalancing }) =>
-  console.log(`tasks: ${isRebalancing ? 0 : active.length} ${app.health?.().status}`),
+  console.log(`tasks: ${isRebalancing ? 0 : active.length} ${app.health().status}`),
 );
 process.on('SIGTERM', () => void app.close());
 await app.start();

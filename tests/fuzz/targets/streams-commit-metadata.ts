@@ -8,7 +8,7 @@ export const target: FuzzTarget = {
     {},
     { processors: new Map(Object.entries({ revenue: 60_000, visits: -1 })) },
     { written: new Map([['t', 3]]) },
-    { progress: 7, merged: new Map([['t', [{ end: 9, time: 5, offset: 3 }]]]) },
+    { merged: new Map([['t', [{ end: 9, time: 5, offset: 3 }]]]) },
   ].map((fields) =>
     Buffer.from(encodeCommitMetadata({ partitionTime: 5, processors: new Map(), ...fields }), 'base64'),
   ),

@@ -15,13 +15,13 @@ export interface Table<K, V> {
   reader(): TableReader<K, V>;
   /** Requests old values in updates. Returns false if that requires a new store and `force` is not set. */
   sendOldValues(force: boolean): boolean;
-  /** See `sourcesOf`. The method is optional because the types of release 0.2.0 contain this interface without it. */
-  sources?(): readonly Traceable[];
+  /** See `sourcesOf`. */
+  sources(): readonly Traceable[];
 }
 
 /** Returns the tables with their own state whose updates reach these tables without passing through a topic. */
 export function sourcesOf(...tables: readonly (Pick<Table<never, never>, 'sources'> | undefined)[]): Traceable[] {
-  return [...new Set(tables.flatMap((table) => table?.sources?.() ?? []))];
+  return [...new Set(tables.flatMap((table) => table?.sources() ?? []))];
 }
 
 /** A table that can add itself to the lineage of its updates. */

@@ -34,7 +34,7 @@ export class MergedInput extends TaskInput {
     super(committed, task, consumer, settings);
     this.#topic = topic;
     const { merged } = decodeCommitMetadata(committed.metadata);
-    // An earlier release copies the entry to the offsets of the task's other topics.
+    // Java copies the entry to the offsets of the task's other topics.
     const cuts = merged?.get(committed.topic) ?? [];
     this.#buffer = new MergeBuffer(Number(committed.offset ?? 0), cuts, (offset) => consumer.seek(this.place, offset));
   }

@@ -19,8 +19,8 @@ const sharesMax = 32;
 
 const mixedGroup: Problem = {
   reason:
-    "records may become late in repartition topics, because an instance runs a release before 0.6.0 or has 'maxTaskIdle' " +
-    '-1. Tasks wait for each other again when it has left the group',
+    "records may become late in repartition topics, because an instance has 'maxTaskIdle' -1 or another topology. " +
+    'Tasks wait for each other again when it has left the group',
 };
 
 export interface OrderParts extends WatchParts {
@@ -103,8 +103,9 @@ export class TimeOrder {
   }
 
   /**
-   * An earlier release resumes at the committed offset, and would repeat the processed records after it. Tasks that
-   * may move to such a member therefore process the records that they hold first, for up to `waitMs`.
+   * A member whose topology merges no topic resumes at the committed offset, and would repeat the processed records
+   * after it. Tasks that may move to such a member therefore process the records that they hold first, for up to
+   * `waitMs`.
    */
   async handOver(leaving: readonly ActiveTask[], waitMs: number): Promise<void> {
     const holding = () => leaving.filter(({ mergedInputs }) => mergedInputs.some(({ length }) => length > 0));
@@ -124,7 +125,7 @@ export class TimeOrder {
         const fields = { taskId, ...input.place, offset: Number(offset) };
         this.#context.logger.warn(
           fields,
-          'if an earlier release takes over this task, it repeats records after the offset',
+          'if an instance with another topology takes over this task, it repeats records after the offset',
         );
       }
   }

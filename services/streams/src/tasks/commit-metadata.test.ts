@@ -16,11 +16,16 @@ test('what was encoded is decoded', () => {
   );
 });
 
-test('the progress in a topic is void once an earlier release has copied it to another partition time', () => {
+test('the progress in a topic is void once Java has copied it to another partition time', () => {
   const processors = new Map([['naru written t 900', 5]]);
   const read = (partitionTime: number) => decodeCommitMetadata(encodeCommitMetadata({ partitionTime, processors }));
   expect([progressIn(read(900), 't'), progressIn(read(900), 'u'), progressIn(read(901), 't')]).toEqual([5, 900, 901]);
   expect(read(901).processors.size).toBe(0);
+});
+
+test('the entry that only release 0.6.0 read is dropped', () => {
+  const text = encodeCommitMetadata({ partitionTime: 1, processors: new Map([['naru progress', 5]]) });
+  expect(decodeCommitMetadata(text)).toEqual({ partitionTime: 1, processors: new Map() });
 });
 
 test('the progress in many topics stays within the default limit of the brokers', () => {

@@ -15,8 +15,6 @@ export interface CommitMetadata {
   readonly processors: ReadonlyMap<string, number>;
   /** The progress of the task in the merged topics that the partition feeds. The default is `partitionTime`. */
   readonly written?: ReadonlyMap<string, number> | undefined;
-  /** The highest progress of the task, if it is ahead of its stream time. Only release 0.6.0 uses it. */
-  readonly progress?: number | undefined;
   /** The processed records after the committed offset of a merged topic. */
   readonly merged?: ReadonlyMap<string, readonly Cut[]> | undefined;
   /** The signatures of the task's topics with generated names, by the hash of the name. */
@@ -25,12 +23,13 @@ export interface CommitMetadata {
 
 const version = 2;
 const nothing: CommitMetadata = { partitionTime: -1, processors: new Map() };
-/** Naru's own fields are stored as entries of processors, which Java and earlier releases keep but ignore. */
-const progressName = 'naru progress';
+// Naru's own fields are stored as entries of processors, which Java copies but ignores.
 const cutsName = /^naru cuts (\S+)((?: \d{1,16},-?\d{1,16},\d{1,16})+)$/;
 const writtenName = /^naru written (\S+) (-?\d+)$/;
 const signatureName = /^naru sig (\d{1,10})$/;
-/** The default of `offset.metadata.max.bytes` before Base64, less the room for cuts that 0.6.0 may add to a copy. */
+/** Stored by 0.6.0 to 0.9.1, and dropped here so that it is not taken for the entry of a processor. */
+const obsoleteName = 'naru progress';
+/** The default of `offset.metadata.max.bytes` before Base64, less a margin. */
 const bytesMax = 3_072 - 512;
 
 /** Returns the progress in a merged topic, given the metadata of a partition that feeds the topic. */
@@ -38,9 +37,8 @@ export function progressIn({ written, partitionTime }: CommitMetadata, topic: st
   return written?.get(topic) ?? partitionTime;
 }
 
-export function encodeCommitMetadata({ partitionTime, written, progress, merged, ...rest }: CommitMetadata): string {
+export function encodeCommitMetadata({ partitionTime, written, merged, ...rest }: CommitMetadata): string {
   const processors = new Map(rest.processors);
-  if (progress !== undefined) processors.set(progressName, progress);
   for (const [topic, cuts] of merged ?? [])
     processors.set(`naru cuts ${topic} ${cuts.map(({ end, time, offset }) => [end, time, offset]).join(' ')}`, 0);
   let bytes = [...processors.keys()].reduce((sum, name) => sum + entryBytes(name), 13);
@@ -95,15 +93,13 @@ function withOwnFields(partitionTime: number, entries: ReadonlyMap<string, numbe
     if (topic !== undefined) merged.set(topic, cuts.trim().split(' ').map(cutOf));
     else if (key !== undefined) signatures.set(Number(key), value);
     else if (target !== undefined) {
-      // An earlier release keeps copying the entry while the partition time advances.
+      // Java keeps copying the entry while the partition time advances.
       if (Number(asOf) === partitionTime && value !== partitionTime) written.set(target, value);
-    } else if (name !== progressName) processors.set(name, value);
+    } else if (name !== obsoleteName) processors.set(name, value);
   }
-  const progress = entries.get(progressName);
   return {
     partitionTime,
     processors,
-    ...(progress !== undefined && { progress }),
     ...(merged.size > 0 && { merged }),
     ...(written.size > 0 && { written }),
     ...(signatures.size > 0 && { signatures }),

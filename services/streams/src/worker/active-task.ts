@@ -137,10 +137,8 @@ export class ActiveTask {
     const next = this.inputs.map((input) => input.checkpoint());
     const hasMoved = this.inputs.some(({ committed }, index) => committed !== next[index]!.offset);
     if (!this.hasSent && !this.#hasProcessed && !hasMoved) return [];
-    const { metadata: processors, streamTime } = this.task.running;
     const outputs = [...this.task.running.progress.values()];
-    const progress = Math.max(...outputs.map(({ time }) => time));
-    const common = { processors, signatures: this.#signatures, progress: progress > streamTime ? progress : undefined };
+    const common = { processors: this.task.running.metadata, signatures: this.#signatures };
     return this.inputs.flatMap(({ place, queue: { partitionTime } }, index) => {
       const { offset, cuts = [] } = next[index]!;
       const merged = cuts.length === 0 ? undefined : new Map([[place.topic, cuts]]);
