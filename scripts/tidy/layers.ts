@@ -288,9 +288,10 @@ export const layers: Readonly<Record<string, Layer>> = {
     packages: ['client'],
     within: [...streamsBasics, 'serialization', 'stores', 'operators', 'topology'],
   },
+  'services/streams/src/earlier': { packages: [], within: ['topology'] },
   'services/streams/src/tasks': {
     packages: ['client', 'runtime'],
-    within: [...streamsBasics, 'serialization', 'stores', 'topology'],
+    within: [...streamsBasics, 'serialization', 'stores', 'topology', 'earlier'],
     node: ['node:async_hooks'],
   },
   'services/streams/src/threads': {

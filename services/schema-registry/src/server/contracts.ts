@@ -68,12 +68,6 @@ export function guidOf(schema: Schema & { readonly md5?: string | undefined }): 
   return digestOf(schema, concatenated(parts));
 }
 
-/** Returns the different GUID that releases up to 0.3.0 gave a schema with a contract. Records may still carry it. */
-export function formerGuidOf(schema: Schema): string | undefined {
-  const { metadata, ruleSet } = schema;
-  return metadata || ruleSet ? digestOf(schema, JSON.stringify([metadata, ruleSet])) : undefined;
-}
-
 function concatenated(value: unknown): string {
   if (isObject(value))
     return concatenated(
@@ -84,7 +78,7 @@ function concatenated(value: unknown): string {
   return Array.isArray(value) ? value.map(concatenated).join('') : String(value ?? '');
 }
 
-function digestOf({ schema, references = [] }: Schema, contract: string): string {
+export function digestOf({ schema, references = [] }: Schema, contract: string): string {
   const hash = createHash('md5').update(schema);
   for (const { name, subject, version } of references) {
     hash.update(name + subject).update(version.toString(16).padStart(8, '0'), 'hex');

@@ -1,5 +1,6 @@
+import { formerGuidOf } from '../earlier/former-guid.ts';
 import type { CompatibilityLevel, SubjectVersion } from '../schema.ts';
-import { formerGuidOf, guidOf } from './contracts.ts';
+import { guidOf } from './contracts.ts';
 import { fail } from './errors.ts';
 import { latest, readConfig, readMode, readSchema, readSubject, readVersion } from './input.ts';
 import { KeySpellings } from './key-spellings.ts';

@@ -1,4 +1,5 @@
 import { assert } from '@naru/runtime';
+import { deflated } from '../earlier/inflated-headers.ts';
 import type { Cut } from '../tasks/commit-metadata.ts';
 import type { SourceRecord } from '../tasks/record-queue.ts';
 import { ProcessedSet } from './processed-set.ts';
@@ -106,9 +107,7 @@ export class MergeBuffer {
     if (this.#processed.has({ time: storedTime, offset })) return;
     if (this.length === 0) this.#highest.scan = -1;
     const before = isNew ? this.#highest.scan : Math.max(this.#highest.fill, gap!.highest);
-    // Later records would overtake one whose header is inflated. It moves up, but stays behind all lower offsets. The
-    // committed offset then covers it, so that cuts mean the same in every release.
-    const time = record.mayBeInflated ? Math.min(storedTime, Math.max(record.timestamp, before)) : storedTime;
+    const time = record.mayBeInflated ? deflated(storedTime, record.timestamp, before) : storedTime;
     const highest = Math.max(before, time);
     this.#highest[isNew ? 'scan' : 'fill'] = highest;
     const bytes = sizeOf(record);

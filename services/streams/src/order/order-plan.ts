@@ -1,10 +1,11 @@
 import { groupBy } from '@naru/runtime';
 import { nameOf } from '../application/plan.ts';
+import { inflatedNodes } from '../earlier/inflated-headers.ts';
 import { sharesStore } from '../tasks/run-ahead.ts';
 import type { MergedTopic } from '../tasks/task-host.ts';
 import { hasRole } from '../topology/merged-updates.ts';
 import type { SinkNode, TopologyNode } from '../topology/node.ts';
-import { closure, downstreamOf, feeds, timingsOf } from '../topology/timing.ts';
+import { closure, downstreamOf, feeds, isChildOf, timingsOf } from '../topology/timing.ts';
 import { namedTopics, readsTopic, type Topology } from '../topology/topology.ts';
 
 /** The merged topics by name. */
@@ -16,9 +17,8 @@ export function orderPlan(topology: Topology, applicationId: string): OrderPlan 
   const topics = [...groupBy(sinks, ({ topic }) => nameOf(topology, topic as string, applicationId))].filter(
     ([, own]) => !own.some((sink) => isInCycle(topology, sink)),
   );
-  const afterSideInputs = topics.flatMap(([, own]) => own).filter((sink) => hasSideInput(topology, sink));
-  // Final results are ranked long after their timestamps, which therefore cannot replace their headers.
-  const inflated = closure(topology, afterSideInputs, (from, to) => feeds(from, to) && !hasRole(to, 'finalizes'));
+  const mergedSinks = topics.flatMap(([, own]) => own);
+  const inflated = inflatedNodes(topology, mergedSinks);
   return new Map(
     topics.map(([name, own]) => {
       const mayBeInflated = own.some((sink) => inflated.has(sink));
@@ -57,17 +57,6 @@ function writersOf(
   const maySchedule =
     !nodes.some((node) => hasRole(node, 'looks-up')) || [...feeding].some((node) => hasRole(node, 'custom'));
   return { writers: groups.map(({ id }) => id), isFedBy, awaits: (input) => maySchedule || isFedBy(input) };
-}
-
-/** Whether the task of a sink also reads records that cannot reach the sink. */
-function hasSideInput(topology: Topology, sink: SinkNode): boolean {
-  const feeding = closure(topology, [sink], isChildOf);
-  const { nodes } = topology.subTopologies.find((group) => group.nodes.includes(sink))!;
-  return nodes.some((node) => node.kind === 'source' && !feeding.has(node));
-}
-
-function isChildOf(child: TopologyNode, parent: TopologyNode): boolean {
-  return child.kind !== 'source' && feeds(parent, child);
 }
 
 /** The tasks in a cycle, such as that of a foreign-key join, would wait for themselves. */

@@ -1,6 +1,7 @@
 // The reader of a merged topic sorts its records by the progress that their writers had, so that the records of one
 // writer keep their order. For ordered input this is the timestamp, and only other records need a header.
 import type { ConsumerRecord } from '@naru/client';
+import { isMarkedAsCorrect, markedAsCorrect } from '../earlier/inflated-headers.ts';
 import type { StreamRecord } from '../record.ts';
 import type { SourceRecord } from './record-queue.ts';
 import type { MergedTopic } from './task-host.ts';
@@ -15,8 +16,7 @@ export function withProgressHeader<K, V>(
   topic: MergedTopic,
 ): StreamRecord<K, V> {
   if (record.timestamp === progress && record.headers.every(isOther)) return record;
-  // A leading zero distinguishes the header from one of release 0.6.0, which reads the same number.
-  const text = topic.mayBeInflated && progress > 0 && progress < 1e14 ? `0${progress}` : String(progress);
+  const text = topic.mayBeInflated ? markedAsCorrect(progress) : String(progress);
   return { ...record, headers: [...record.headers.filter(isOther), [headerName, Buffer.from(text)]] };
 }
 
@@ -26,7 +26,7 @@ export function withProgress(record: ConsumerRecord, topic: MergedTopic): Source
   const text = String(record.headers.find((header) => !isOther(header))?.[1]);
   // The broker's timestamps of the other records cannot be compared with the writer's progress.
   const isValid = /^-?\d{1,15}$/.test(text) && record.timestampType === 'CreateTime';
-  const mayBeInflated = topic.mayBeInflated && !text.startsWith('0');
+  const mayBeInflated = topic.mayBeInflated && !isMarkedAsCorrect(text);
   return {
     ...record,
     headers: record.headers.filter(isOther),

@@ -12,7 +12,7 @@ import { Pending, serdeCallsMax } from './pending.ts';
 export type SourceRecord = Omit<ConsumerRecord, 'timestampType' | 'leaderEpoch' | 'error'> & {
   /** The progress of the task that wrote the record to a merged topic, if it differs from the timestamp. */
   readonly progress?: number | undefined;
-  /** Whether release 0.6.0 may have taken `progress` from a table. */
+  /** See `earlier/inflated-headers.ts`. */
   readonly mayBeInflated?: boolean;
 };
 

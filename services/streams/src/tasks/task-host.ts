@@ -29,7 +29,7 @@ export interface MergedTopic {
   readonly name: string;
   /** The sub-topologies that write the topic. */
   readonly writers: readonly number[];
-  /** Whether a header of release 0.6.0 may have the time of an input that does not feed the topic, such as a table. */
+  /** See `earlier/inflated-headers.ts`. */
   readonly mayBeInflated: boolean;
   /** Whether the records of an input topic of the writers can reach this topic. */
   isFedBy(input: string): boolean;

@@ -35,6 +35,11 @@ export function feeds(from: TopologyNode, to: TopologyNode): boolean {
   return from.kind === 'sink' && typeof from.topic === 'string' && readsTopic(to, from.topic);
 }
 
+/** Whether `child` receives the records of `parent` within one task. */
+export function isChildOf(child: TopologyNode, parent: TopologyNode): boolean {
+  return child.kind !== 'source' && feeds(parent, child);
+}
+
 /** Returns the timings of these nodes. The list is empty if the order of timestamps does not matter to them. */
 export function timingsOf({ stores }: Topology, nodes: readonly TopologyNode[]): Timing[] {
   return nodes.flatMap((node) => {
