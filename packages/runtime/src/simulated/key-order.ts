@@ -1,3 +1,5 @@
+import { binarySearch } from '../binary-search.ts';
+
 /**
  * Compares strings in the order of their UTF-8 bytes. UTF-16 has the same order except for surrogates, which encode the
  * highest characters.
@@ -21,12 +23,5 @@ export function positionOf(keys: readonly string[], key: string): number {
   // Logs grow at the end, so most new keys are the last.
   const last = keys.at(-1);
   if (last === undefined || compareKeys(last, key) < 0) return keys.length;
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareKeys(keys[middle] as string, key) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return binarySearch(keys.length, (i) => compareKeys(keys[i] as string, key) >= 0);
 }

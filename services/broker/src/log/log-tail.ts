@@ -1,6 +1,7 @@
 import { batchLayout, readInt32, readInt64 } from '@naru/record';
 import {
   type ByteLimit,
+  binarySearch,
   currentBytes,
   Fifo,
   joinBytes,
@@ -209,15 +210,10 @@ export class LogTail {
 
   /** Index of the entry that contains `offset`. */
   #find(offset: number): number | undefined {
-    let low = 0;
-    let high = this.#entries.length;
-    if (low === high || offset < this.#entries.at(low).baseOffset) return undefined;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#entries.at(middle).nextOffset <= offset) low = middle + 1;
-      else high = middle;
-    }
-    return low === this.#entries.length ? undefined : low;
+    const entries = this.#entries;
+    if (entries.length === 0 || offset < entries.at(0).baseOffset) return undefined;
+    const index = binarySearch(entries.length, (i) => entries.at(i).nextOffset > offset);
+    return index === entries.length ? undefined : index;
   }
 }
 

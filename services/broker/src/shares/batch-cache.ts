@@ -1,5 +1,5 @@
 import { batchesOf, CommittedBatches } from '@naru/record';
-import { releaseAll } from '@naru/runtime';
+import { binarySearch, releaseAll } from '@naru/runtime';
 import { StorageError } from '../log/log-errors.ts';
 import type { FetchedBatches } from '../log/log-types.ts';
 import type { Isolation, Partition } from '../replication/partition.ts';
@@ -109,14 +109,8 @@ export class BatchCache {
     const read = this.#find(offset) ?? this.#read(offset, isSequential);
     if (read === undefined) return undefined;
     read.idleSweeps = 0;
-    let low = 0;
-    let high = read.batches.length - 1;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((read.batches[middle] as CachedBatch).lastOffset < offset) low = middle + 1;
-      else high = middle;
-    }
-    return read.batches[low];
+    const { batches } = read;
+    return batches[binarySearch(batches.length - 1, (i) => (batches[i] as CachedBatch).lastOffset >= offset)];
   }
 
   /** Drops what is finished, and reads ahead in a backlog while the members process their records. */

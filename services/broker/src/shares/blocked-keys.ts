@@ -1,4 +1,5 @@
 import type { blockedKeys } from '@naru/rpc';
+import { binarySearch } from '@naru/runtime';
 import type { KeyLine } from './core/key-order.ts';
 import { needsLetter, type Range } from './core/ranges.ts';
 import type { ShareState } from './core/share-state.ts';
@@ -66,11 +67,6 @@ function stateOf(range: Range): string {
 }
 
 function rangeAt(ranges: readonly Range[], offset: number): Range | undefined {
-  let low = 0;
-  for (let high = ranges.length; low < high; ) {
-    const middle = (low + high) >>> 1;
-    if ((ranges[middle] as Range).lastOffset < offset) low = middle + 1;
-    else high = middle;
-  }
-  return (ranges[low]?.firstOffset ?? Infinity) <= offset ? ranges[low] : undefined;
+  const range = ranges[binarySearch(ranges.length, (i) => (ranges[i] as Range).lastOffset >= offset)];
+  return (range?.firstOffset ?? Infinity) <= offset ? range : undefined;
 }

@@ -1,4 +1,4 @@
-import { Fifo } from '@naru/runtime';
+import { binarySearch, Fifo } from '@naru/runtime';
 import type { Change, Zxid } from './command.ts';
 
 /** All changes of one zxid. */
@@ -40,14 +40,8 @@ export class History {
   /** All changes after `zxid`, in order, or undefined if some of them were dropped. */
   since(zxid: Zxid): readonly HistoryEntry[] | undefined {
     if (zxid < this.#floor) return undefined;
-    let low = 0;
-    let high = this.#entries.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#entries.at(middle).zxid <= zxid) low = middle + 1;
-      else high = middle;
-    }
-    return Array.from({ length: this.#entries.length - low }, (_, i) => this.#entries.at(low + i));
+    const first = binarySearch(this.#entries.length, (i) => this.#entries.at(i).zxid > zxid);
+    return Array.from({ length: this.#entries.length - first }, (_, i) => this.#entries.at(first + i));
   }
 
   /** The state was replaced by a snapshot at `zxid`. Earlier changes are unknown. */

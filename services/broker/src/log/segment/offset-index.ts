@@ -1,3 +1,5 @@
+import { binarySearch } from '@naru/runtime';
+
 /** Kafka's `.index`: entries of relative offset (i32) and file position (i32), big endian, both strictly increasing. */
 export const offsetIndexEntryBytes = 8;
 
@@ -95,13 +97,6 @@ export class OffsetIndex {
   /** Number of entries with an offset of at most `offset`. */
   #countUpTo(offset: number): number {
     const relative = offset - this.baseOffset;
-    let low = 0;
-    let high = this.#count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#entries[middle * 2] as number) <= relative) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return binarySearch(this.#count, (i) => (this.#entries[i * 2] as number) > relative);
   }
 }

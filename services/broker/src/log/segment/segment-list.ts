@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { batchLayout, readInt64 } from '@naru/record';
-import { assert, type Disk, LazyMap, type Timers } from '@naru/runtime';
+import { assert, binarySearch, type Disk, LazyMap, type Timers } from '@naru/runtime';
 import { budgetOf } from '../directories/space-budget.ts';
 import { type LogConfig, relativeOffsetMax, segmentAgeMaxMs, segmentBytesMax } from '../log-config.ts';
 import type { CompactionMark } from './compaction-mark.ts';
@@ -73,14 +73,7 @@ export class SegmentList {
   }
 
   #indexOf(offset: number): number {
-    let low = 0;
-    let high = this.#segments.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#segments[middle] as Segment).baseOffset <= offset) low = middle + 1;
-      else high = middle;
-    }
-    return low - 1;
+    return binarySearch(this.#segments.length, (i) => (this.#segments[i] as Segment).baseOffset > offset) - 1;
   }
 
   /** Starts a new active segment at `baseOffset`. The next sync seals the previous segment. Throws `DiskError`. */

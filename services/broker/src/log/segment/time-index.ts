@@ -1,3 +1,5 @@
+import { binarySearch } from '@naru/runtime';
+
 /**
  * Kafka's `.timeindex`: entries of timestamp (i64) and relative offset (i32), big endian; timestamps strictly increase.
  */
@@ -49,14 +51,8 @@ export class TimeIndex {
    * is the offset of the last entry that is not later than `timestampMs`, or else the base offset.
    */
   offsetFor(timestampMs: number): number {
-    let low = 0;
-    let high = this.#count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#timestamps[middle] as number) <= timestampMs) low = middle + 1;
-      else high = middle;
-    }
-    return low === 0 ? this.baseOffset : this.baseOffset + (this.#offsets[low - 1] as number);
+    const count = binarySearch(this.#count, (i) => (this.#timestamps[i] as number) > timestampMs);
+    return count === 0 ? this.baseOffset : this.baseOffset + (this.#offsets[count - 1] as number);
   }
 
   /** Removes the entries from `offset` on. */

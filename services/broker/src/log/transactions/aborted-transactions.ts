@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { type Disk, LazyMap, LazySet } from '@naru/runtime';
+import { binarySearch, type Disk, LazyMap, LazySet } from '@naru/runtime';
 import type { FileProofs } from '../files/file-proofs.ts';
 import { offsetBefore } from '../files/marker-files.ts';
 import { StorageError } from '../log-errors.ts';
@@ -276,12 +276,5 @@ function nameOf(baseOffset: number): string {
 
 /** Index of the first transaction whose marker is at or above `offset`. */
 function firstEndingFrom(entries: readonly AbortedTransaction[], offset: number): number {
-  let low = 0;
-  let high = entries.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((entries[middle] as AbortedTransaction).markerOffset < offset) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return binarySearch(entries.length, (i) => (entries[i] as AbortedTransaction).markerOffset >= offset);
 }

@@ -1,4 +1,4 @@
-import { Fifo } from '@naru/runtime';
+import { binarySearch, Fifo } from '@naru/runtime';
 import { blockOffsets, OffsetSet } from './offset-set.ts';
 import type { Span } from './ranges.ts';
 
@@ -180,12 +180,8 @@ export class KeyOrder {
 
   /** Only visits the part of the queue in which jobs can have ended. */
   #waitingCount({ queue = new Fifo(), retried }: Key, logStartOffset: number): number {
-    let [position, count] = [0, 0];
-    for (let end = queue.length; position < end; ) {
-      const middle = (position + end) >>> 1;
-      if (queue.at(middle) < logStartOffset) position = middle + 1;
-      else end = middle;
-    }
+    let position = binarySearch(queue.length, (i) => queue.at(i) >= logStartOffset);
+    let count = 0;
     for (; position < queue.length && queue.at(position) <= this.#lastStaleOffset; position++)
       count += Number(this.#needsTurn(queue.at(position)));
     for (const offset of retried ?? []) count += Number(offset >= logStartOffset && this.#needsTurn(offset));

@@ -1,3 +1,4 @@
+import { binarySearch } from '@naru/runtime';
 import type { Span } from './ranges.ts';
 
 export const blockOffsets = 256;
@@ -88,14 +89,8 @@ export class OffsetSet {
     const { blocks } = this;
     const index = blockOf(offset);
     if (blocks[this.#position]?.index === index) return blocks[this.#position];
-    let low = 0;
-    for (let high = blocks.length; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if ((blocks[middle] as Block).index < index) low = middle + 1;
-      else high = middle;
-    }
-    this.#position = low;
-    return blocks[low]?.index === index ? blocks[low] : undefined;
+    this.#position = binarySearch(blocks.length, (i) => (blocks[i] as Block).index >= index);
+    return blocks[this.#position]?.index === index ? blocks[this.#position] : undefined;
   }
 }
 

@@ -1,4 +1,4 @@
-import { assert } from '@naru/runtime';
+import { assert, binarySearch } from '@naru/runtime';
 import type { RangeState } from './job-states.ts';
 
 /** Consecutive offsets, including both ends. */
@@ -106,14 +106,9 @@ export class RangeList {
   }
 
   #indexOf(timeMs: number, offset: number): number {
-    let low = 0;
-    let high = this.items.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const range = this.items[middle] as Range;
-      if ((this.#timeOf(range) - timeMs || range.lastOffset - offset) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return binarySearch(this.items.length, (i) => {
+      const range = this.items[i] as Range;
+      return (this.#timeOf(range) - timeMs || range.lastOffset - offset) >= 0;
+    });
   }
 }

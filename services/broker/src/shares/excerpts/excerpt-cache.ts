@@ -1,4 +1,5 @@
 import { type Compression, readBatchHeader } from '@naru/record';
+import { binarySearch } from '@naru/runtime';
 import { TaskMemory, WorkerError } from '@naru/runtime/workers';
 import type { CachedBatch } from '../batch-cache.ts';
 import type { Span } from '../core/ranges.ts';
@@ -148,12 +149,6 @@ export class ExcerptCache {
 
   /** The position of the first excerpt that ends at or after the offset. */
   #indexOf(offset: number): number {
-    let low = 0;
-    for (let high = this.#excerpts.length; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if ((this.#excerpts[middle] as Excerpt).lastOffset < offset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return binarySearch(this.#excerpts.length, (i) => (this.#excerpts[i] as Excerpt).lastOffset >= offset);
   }
 }
