@@ -7,7 +7,7 @@ import { Client } from '@naru/client';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { probeHost } from '../chaos/run/host.ts';
 import { checkOutRelease, isInHistory } from '../compatibility/release-code.ts';
-import { releases } from '../compatibility/releases.ts';
+import { base } from '../compatibility/releases.ts';
 import { ifAvailable, Unavailable } from '../harness/installed.ts';
 import { KafkaRelease } from '../harness/kafka-release.ts';
 import { freePortOffset } from '../harness/ports.ts';
@@ -176,33 +176,11 @@ test('kcat and Java wait for a store that is unreachable', { timeout: 300_000 },
   }
 });
 
-test.skipIf(!isInHistory(releases['0.4.0']))(
-  'release 0.4.0 and tiered topics exclude each other',
+test.skipIf(!isInHistory(base))(
+  'a lost point of the base release is replaced after a restart, and that release continues from the new one',
   { timeout: 300_000 },
   async () => {
-    const earlier = join(checkOutRelease(releases['0.4.0']), 'bin/naru');
-    const { nodes, start, client } = await startCluster([1]);
-    const alter = (set: Record<string, string>): Promise<unknown> =>
-      client
-        .admin()
-        .incrementalAlterConfigs([{ resource: { type: 'topic', name: topic }, set }])
-        .orThrow();
-    await createTopic(client, { name: topic, partitions: 1 });
-    await start(2, earlier);
-    await expect(alter(tiered)).rejects.toThrow('an upgrade of broker 2');
-    await nodes.stop('broker', 2);
-    await alter(tiered);
-    await expect(start(2, earlier)).rejects.toThrow('version 2 is not supported');
-    await alter({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' });
-    await start(2, earlier);
-  },
-);
-
-test.skipIf(!isInHistory(releases['0.6.0']))(
-  'a lost point of release 0.6.0 is replaced after a restart, and that release continues from the new one',
-  { timeout: 300_000 },
-  async () => {
-    const earlier = join(checkOutRelease(releases['0.6.0']), 'bin/naru');
+    const earlier = join(checkOutRelease(base), 'bin/naru');
     const { nodes, start, servers, client } = await startCluster([1]);
     const store = join(nodes.folder, 'store');
     const naru = (...argv: string[]) => runTool('naru', [...argv, '--bootstrap-server', servers]);

@@ -3,32 +3,15 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { type Admin, Client } from '@naru/client';
 import { expect, test, vi } from 'vitest';
-import { checkOutRelease, isInHistory } from '../../compatibility/release-code.ts';
-import { releases } from '../../compatibility/releases.ts';
 import { SmallCluster } from '../../harness/aged/small-cluster.ts';
 import { runTool } from '../../harness/processes.ts';
 
 const current = { root: join(import.meta.dirname, '../../..'), heapMiB: 128 };
-const release = releases['0.6.0'];
+const names = 62_000;
 const namesPerRequest = 1_000;
 
 test('row 114: a broker with 128 MiB saves 124,000 ACLs, also after a crash, and restores them', async () => {
   await using cluster = await SmallCluster.prepare(current, [current]);
-  await saveAndRestore(cluster, 62_000, 10_000);
-}, 900_000);
-
-test.skipIf(!isInHistory(release)).each(['coordinator', 'broker'])(
-  'a tree of many parts is saved and restored with a %s of 0.6.0',
-  async (kind) => {
-    const earlier = { ...current, root: checkOutRelease(release) };
-    const brokers = kind === 'broker' ? [current, earlier] : [current];
-    await using cluster = await SmallCluster.prepare(kind === 'broker' ? current : earlier, brokers);
-    await saveAndRestore(cluster, 10_000, 2_000);
-  },
-  900_000,
-);
-
-async function saveAndRestore(cluster: SmallCluster, names: number, intervalMs: number): Promise<void> {
   const { coordinator, brokers } = cluster;
   const url = pathToFileURL(join(coordinator.directory, 'store')).href;
   await withAdmin(cluster, async (admin, client) => {
@@ -36,7 +19,7 @@ async function saveAndRestore(cluster: SmallCluster, names: number, intervalMs: 
     await client.producer().send({ topic: 'orders', value: 'saved' });
     for (let from = 0; from < names; from += namesPerRequest)
       await admin.createAcls(Array.from({ length: namesPerRequest }, (_, i) => aclsOf(from + i)).flat()).orThrow();
-    await admin.enableBackup({ url, intervalMs, retainedPoints: 2 });
+    await admin.enableBackup({ url, intervalMs: 10_000, retainedPoints: 2 });
     await passRounds(cluster, admin, 3);
   });
   await brokers[0]?.kill();
@@ -54,7 +37,7 @@ async function saveAndRestore(cluster: SmallCluster, names: number, intervalMs: 
     expect(await admin.describeAcls({ entry: { principal: 'User:team-7' } })).toHaveLength((2 * names) / 100);
     expect(await client.producer().send({ topic: 'orders', value: 'new' })).toMatchObject({ offset: 1n });
   });
-}
+}, 900_000);
 
 function aclsOf(index: number): Parameters<Admin['createAcls']>[0] {
   return (['read', 'write'] as const).map((operation) => ({

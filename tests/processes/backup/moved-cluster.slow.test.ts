@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Client } from '@naru/client';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { checkOutRelease, isInHistory } from '../../compatibility/release-code.ts';
-import { releases } from '../../compatibility/releases.ts';
+import { base } from '../../compatibility/releases.ts';
 import { S3Server } from '../../connect/stores/servers.ts';
 import { ifAvailable, Unavailable } from '../../harness/installed.ts';
 import { KafkaRelease } from '../../harness/kafka-release.ts';
@@ -84,11 +84,11 @@ async function underLoad(client: Client, work: () => Promise<void>): Promise<num
   return count;
 }
 
-test('a tiered cluster of 0.5.0 is upgraded, moves to another bucket, loses all disks and is restored', {
+test('a tiered cluster of the base release is upgraded, moves to another bucket, loses all disks and is restored', {
   timeout: 900_000,
 }, async ({ skip }) => {
   const kafka = new KafkaRelease('4.4.0');
-  skip(!isInHistory(releases['0.5.0']) || !(await isInstalled('kcat')), 'needs kcat and the history of the repository');
+  skip(!isInHistory(base) || !(await isInstalled('kcat')), 'needs kcat and the history of the repository');
   const started = await ifAvailable(() => kafka.classPath().then(() => S3Server.start()));
   if (started instanceof Unavailable) return skip(started.message);
   await using s3 = started;
@@ -96,7 +96,7 @@ test('a tiered cluster of 0.5.0 is upgraded, moves to another bucket, loses all 
   onTestFinished(() => void vi.unstubAllEnvs());
   const [oldUrl, url] = [await s3.createBucket('old-bucket'), s3.storeUrl('production')];
   const { config, start, upgrade, destroy } = prepareNodes();
-  await start(join(checkOutRelease(releases['0.5.0']), 'bin/naru'));
+  await start(join(checkOutRelease(base), 'bin/naru'));
   await using client = new Client({ bootstrapServers: servers, logger: false });
   await client.admin().enableBackup({ url: oldUrl, intervalMs: 3_000, retainedPoints: 3, objectBytes: 256 });
   const configs = { 'remote.storage.enable': 'true', 'local.retention.ms': '0' };

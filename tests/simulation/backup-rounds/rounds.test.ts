@@ -1,8 +1,7 @@
 import { objectKey, pointName } from '@naru/broker/backup';
-import { openSession } from '@naru/coordinator-client';
 import { expect, test, vi } from 'vitest';
+import { BackupZnode } from '../../../services/broker/src/backup/backup-znode.ts';
 import { MemoryBudget } from '../../../services/broker/src/memory/budget.ts';
-import { encodeBroker } from '../../../services/broker/src/metadata/znode-codecs.ts';
 import { backupWorld, range, topic, url } from './backup-world.ts';
 
 test('each point extends its parent, and a slow partition does not collect tiny objects', async () => {
@@ -159,38 +158,24 @@ test('bad requests name their cause and change nothing, and a disabled backup co
   expect((await point()).partitions).toMatchObject([{ startOffset: 0, endOffset: 3 }]);
 });
 
-test('rounds pause while a broker of an earlier release is registered', async () => {
-  const { cluster, sim, run, call, enable, state } = await backupWorld({}, { brokers: 1 });
-  await enable({ intervalMs: 1_000 });
-  const session = await run(openSession(cluster.client.runtime, { servers: ['c1:2181'] }));
-  const registration = cluster.broker(1).publisher.image.brokers.get(1) ?? expect.unreachable();
-  const data = encodeBroker({ ...registration, features: {} });
-  await run(session.write([{ kind: 'create', path: '/brokers/ids/9', data, ephemeral: true }]));
-  await sim.runFor(3_000);
-  expect((await call('describeBackup')).status).toMatchObject({ state: 'paused', round: 1 });
-  expect((await call('enableBackup')).errorMessage).toContain('an upgrade of broker 9');
-  await run(session.close());
-  await sim.runUntil(() => state().endedRound > 1);
-  expect(state().problem).toBeUndefined();
-});
-
-test('pages are written only while all brokers read them, and no record is uploaded again', async () => {
-  const { cluster, sim, run, send, enable, round, manifest } = await backupWorld({}, { brokers: 1 });
+test('a backup in format 1 gets pages in its next round, and no record is uploaded again', async () => {
+  const { send, enable, round, manifest, values } = await backupWorld({}, { brokers: 2 });
   await send(150);
-  await enable({ objectBytes: 256 });
+  const { update } = BackupZnode.prototype;
+  const withoutPages = vi.spyOn(BackupZnode.prototype, 'update');
+  withoutPages.mockImplementation(function (this: BackupZnode, change) {
+    return update.call(this, (state) => {
+      const { name, next } = change(state);
+      return { name, next: { ...next, pageEntries: undefined, formatRound: undefined } };
+    });
+  });
+  await enable({ objectBytes: 256 }).finally(() => withoutPages.mockRestore());
+  const plain = await manifest();
+  expect(plain.entries).toEqual(plain.objects);
+  await round();
   const paged = await manifest();
-  expect(paged.entries.length).toBeLessThan(paged.objects.length);
-  const session = await run(openSession(cluster.client.runtime, { servers: ['c1:2181'] }));
-  const registration = cluster.broker(1).publisher.image.brokers.get(1) ?? expect.unreachable();
-  const data = encodeBroker({ ...registration, features: { ...registration.features, backup: 1 } });
-  await run(session.write([{ kind: 'create', path: '/brokers/ids/9', data, ephemeral: true }]));
-  await sim.runFor(100);
-  await round();
-  expect((await manifest()).entries).toEqual(paged.objects);
-  await run(session.close());
-  await sim.runFor(100);
-  await round();
-  expect(await manifest()).toMatchObject({ objects: paged.objects, entries: { length: paged.entries.length } });
+  expect(paged.entries.length).toBeLessThan(plain.objects.length);
+  expect([paged.objects, await values()]).toEqual([plain.objects, range(0, 150)]);
 });
 
 test('a witness whose store hangs delays a deletion only until the round has stalled, and does not delay a stop', async () => {

@@ -100,7 +100,7 @@ export function savedBytesOf({ entries }: Manifest): number {
   return totalsOf(entries).sizeBytes;
 }
 
-/** Without pages, the bytes are those that release 0.5.0 derives, so that its brokers can be witnesses. */
+/** The uploader and the witness must derive the same bytes, also during a rolling upgrade. */
 export function encodeManifest(manifest: Manifest): Uint8Array {
   const { topicId, partition, startOffset: start, endOffset: end, entries } = manifest;
   const { epochs, objects } = encodeContent(manifest);

@@ -87,7 +87,7 @@ export async function unpack(
   return unpack(source, { ...manifest, entries, epochs }, isSelected);
 }
 
-/** Gives a manifest the shape in which it is stored. Without `pageEntries`, that is the plain list of format 1. */
+/** Gives a manifest the shape in which it is stored. A round without `pageEntries` stores a plain list. */
 export async function pack(
   source: PageSource,
   manifest: Manifest,

@@ -181,7 +181,7 @@ export function recordFindings(current: BackupState, findings: Findings): Transi
   return { name: 'recordFindings', next };
 }
 
-/** The entry has the fields of any other, so that release 0.6.0 can read it. */
+/** The entry has the fields of any other, although a point belongs to no partition. */
 export function recordLostPoint(state: BackupState, code: string): Transition {
   if (isPointLost(state)) return { name: 'recordFindings', next: state };
   const place = { topic: '', partition: 0, fromOffset: 0, endOffset: 0 };

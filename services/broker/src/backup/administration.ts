@@ -7,7 +7,6 @@ import { ancestryOf, foreignPointOf } from '../backup-core/lineage.ts';
 import { mayWrite, type Owner, suspensionOf } from '../backup-core/ownership.ts';
 import * as transitions from '../backup-core/transitions.ts';
 import type { BackupState } from '../metadata/backup-state.ts';
-import { upgradeFor } from '../metadata/features.ts';
 import { dependsOnStore } from '../metadata/tiered-topics.ts';
 import { type BackupContext, thisCluster } from './backup-context.ts';
 import { checkSilence, heldWith, pointsToHold } from './held-points.ts';
@@ -58,7 +57,7 @@ export class BackupAdministration {
 
   async enable(request: backup.EnableBackupRequest): Promise<BackupState> {
     const { znode, publisher, runtime, brokerId } = this.#context;
-    const owner = await this.#owner();
+    const owner = await thisCluster(this.#context);
     const before = await znode.read();
     const { url, retainedPoints } = settingsAfter(request, before, publisher.image);
     const needsMove = (state: BackupState): boolean => this.#isTiered() && !isSamePlace(state.url, url);
@@ -93,7 +92,7 @@ export class BackupAdministration {
   async move(request: backup.MoveBackupRequest): Promise<BackupState> {
     const { url, skipDamaged: skipsDamage } = request;
     checkUrlLength(url);
-    const owner = await this.#owner(2);
+    const owner = await thisCluster(this.#context);
     const before = await this.#context.znode.read();
     if (!before?.isEnabled) throw notEnabled();
     const moved = (state: BackupState): transitions.Transition => transitions.move(state, url, this.#nowMs);
@@ -129,14 +128,14 @@ export class BackupAdministration {
       if (!current?.isEnabled) throw notEnabled();
       const { state, problem } = activityOf(publisher.image, current);
       if (state === 'active') return transitions.requestRound(current);
-      const fix = state === 'suspended' ? " If no other cluster uses it, run 'naru backup resume'." : '';
-      throw new BackupRefusal('INVALID_REQUEST', `The backup is ${state}: ${problem}.${fix}`);
+      const fix = "If no other cluster uses it, run 'naru backup resume'.";
+      throw new BackupRefusal('INVALID_REQUEST', `The backup is ${state}: ${problem}. ${fix}`);
     });
   }
 
   async resume({ force }: backup.ResumeBackupRequest): Promise<BackupState> {
     const { znode, storeOf } = this.#context;
-    const owner = await this.#owner();
+    const owner = await thisCluster(this.#context);
     const located = await znode.read();
     if (!located?.isEnabled) throw notEnabled();
     const store = storeOf(located);
@@ -166,7 +165,7 @@ export class BackupAdministration {
   /** Exempts the points of a round from expiry, for a cluster that is restored from them. */
   async hold(round: number): Promise<BackupState> {
     const { znode, storeOf } = this.#context;
-    const owner = await this.#owner(2);
+    const owner = await thisCluster(this.#context);
     const before = await znode.read();
     if (before === undefined) throw notEnabled();
     const points = await storeOf(before).listPoints();
@@ -179,7 +178,7 @@ export class BackupAdministration {
 
   /** Lets the held points of a round expire like any other. Records that only they have are then lost. */
   async giveUp(round: number): Promise<BackupState> {
-    const owner = await this.#owner();
+    const owner = await thisCluster(this.#context);
     return this.#context.znode.update((current) => {
       checkExpiresPoints(current, owner);
       const held = current.held?.map((name) => parsePointName(name)?.round) ?? [];
@@ -210,13 +209,6 @@ export class BackupAdministration {
 
   #isTiered(): boolean {
     return [...this.#context.publisher.image.topics.values()].some(dependsOnStore);
-  }
-
-  async #owner(level = 1): Promise<Owner> {
-    const { brokers } = this.#context.publisher.image;
-    const upgrade = upgradeFor(brokers, 'backup', level);
-    if (upgrade !== undefined) throw new BackupRefusal('UNSUPPORTED_VERSION', `The backup requires ${upgrade}.`);
-    return thisCluster(this.#context);
   }
 
   /** Whether another URL leads to the same backup, as after a change of the endpoint. */

@@ -35,7 +35,7 @@ export interface MovePlan {
   readonly switched: (current: BackupState) => Transition;
 }
 
-/** The client must repeat its request. Those of release 0.5.0 do so because of the code. */
+/** The client must repeat its request. */
 export class MoveUnderWay extends BackupRefusal {
   readonly progress: backup.BackupMoveProgress;
 

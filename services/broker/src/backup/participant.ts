@@ -24,7 +24,7 @@ import { ReplicasDiffer, witness } from './witness.ts';
 
 /** An upload holds one data object in memory. A witness holds one only for a compacted log. */
 const jobsPerRole = 4;
-/** Stands for `stalled` in `KeptRecords`. Release 0.5.0 takes it for an offset, which has the same effect. */
+/** Stands for `stalled` in `KeptRecords`. */
 export const stalledOffset = 2 ** 52;
 
 export interface ParticipantOptions extends BackupContext {

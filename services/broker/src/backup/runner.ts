@@ -5,11 +5,10 @@ import type { PartitionId } from '../backup-core/manifest.ts';
 import { mayWrite } from '../backup-core/ownership.ts';
 import { beginRound, suspend, type Transition } from '../backup-core/transitions.ts';
 import type { BackupState } from '../metadata/backup-state.ts';
-import { brokersWithout } from '../metadata/features.ts';
 import { type BackupContext, problemOf, thisCluster } from './backup-context.ts';
 import { Expiry } from './expiry.ts';
 import { Round } from './round.ts';
-import { activityOf, runnerOf } from './status.ts';
+import { runnerOf } from './status.ts';
 import type { StoreScrubber } from './store-scrubber.ts';
 import { callTimeoutMs, retryMsMin, roundMsMin } from './timing.ts';
 
@@ -65,7 +64,7 @@ export class Runner {
       this.#expiry = undefined;
       return;
     }
-    if (this.#isBusy || activityOf(image, state).state === 'paused') return;
+    if (this.#isBusy) return;
     const epoch = image.brokers.get(brokerId)?.epoch;
     const retryMs = state.failures === 0 ? 0 : Math.min(state.intervalMs, retryMsMin * 2 ** state.failures);
     const waitMs = Math.max(this.#dueMs, this.#roundSeenMs + retryMs) - runtime.clock.monotonicMs();
@@ -97,7 +96,8 @@ export class Runner {
       if (!mayWrite(seen, await thisCluster(this.#context))) await this.#change(seen, suspend(seen));
       else if (kind !== undefined) {
         const sweptKey = this.#expiry?.work.sweptKey ?? seen.sweptKey;
-        const next = beginRound(seen, { runnerId: brokerId, sweptKey, pageEntries: this.#pageEntriesAfter(seen) });
+        const pageEntries = seen.pageEntries ?? (runtime.hasTinyLimits ? 2 : fullPageEntries);
+        const next = beginRound(seen, { runnerId: brokerId, sweptKey, pageEntries });
         const round = new Round(this.#context, await this.#change(seen, next), kind);
         const ended = await round.run();
         await publisher.waitUntil(({ backup }) => (backup?.endedRound ?? 0) >= ended.round, callTimeoutMs);
@@ -114,17 +114,6 @@ export class Runner {
     }
     this.#isBusy = false;
     this.#consider();
-  }
-
-  /** Pages begin when every broker with a replica is known to read them, and end if an earlier release registers. */
-  #pageEntriesAfter({ pageEntries }: BackupState): number | undefined {
-    const { publisher, runtime } = this.#context;
-    const { brokers, topics } = publisher.image;
-    if (brokersWithout(brokers, 'backup', 2).length > 0) return undefined;
-    if (pageEntries !== undefined) return pageEntries;
-    const partitions = [...topics.values()].flatMap((topic) => topic.partitions);
-    if (partitions.some(({ replicas }) => replicas.some((id) => !brokers.has(id)))) return undefined;
-    return runtime.hasTinyLimits ? 2 : fullPageEntries;
   }
 
   /** Changes `/backup` unless it differs from the state on which the decision was based. */

@@ -3,7 +3,6 @@ import type { backup } from '@naru/rpc';
 import { kindOf, parseObjectKey, parsePointName } from '../backup-core/keys.ts';
 import { suspensionOf } from '../backup-core/ownership.ts';
 import type { BackupState } from '../metadata/backup-state.ts';
-import { upgradeFor } from '../metadata/features.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { slowBrokers } from '../metadata/slow-brokers.ts';
 import { isUnknown } from './rebuilt-point.ts';
@@ -33,15 +32,13 @@ export function statusOf(image: MetadataImage, nowMs: number, state = image.back
 }
 
 export function activityOf(
-  { brokers, clusterId = '' }: MetadataImage,
+  { clusterId = '' }: MetadataImage,
   state: BackupState,
-): { readonly state: 'disabled' | 'suspended' | 'paused' | 'active'; readonly problem: string } {
+): { readonly state: 'disabled' | 'suspended' | 'active'; readonly problem: string } {
   if (!state.isEnabled) return { state: 'disabled', problem: '' };
   // The runner compares the generations, and records a suspension if they differ.
   const suspension = suspensionOf(state, { clusterId, generation: state.generation });
   if (suspension !== undefined) return { state: 'suspended', problem: suspension };
-  const upgrade = upgradeFor(brokers, 'backup');
-  if (upgrade !== undefined) return { state: 'paused', problem: `the backup waits for ${upgrade}` };
   return { state: 'active', problem: state.problem ?? damageText(state) ?? '' };
 }
 

@@ -8,7 +8,6 @@ import type { SavedPartition } from '../backup-core/point.ts';
 import type { Partitions } from '../backup-core/point-partitions.ts';
 import { listedDamageMax, recordFindings, type Transition } from '../backup-core/transitions.ts';
 import type { BackupState, Damage, ScrubPosition } from '../metadata/backup-state.ts';
-import { supports } from '../metadata/features.ts';
 import { topicById } from '../metadata/metadata-image.ts';
 import type { BackupContext } from './backup-context.ts';
 import { committedPoint } from './committed-point.ts';
@@ -232,7 +231,7 @@ export class StoreScrubber {
   async #askReplicas({ topicId, partition, manifest }: SavedPartition, offset: number): Promise<void> {
     const { publisher, peers, logger } = this.#context;
     for (const id of topicById(publisher.image, topicId)?.partitions[partition]?.replicas ?? []) {
-      if (!supports(publisher.image.brokers.get(id)?.features, 'backup', 2)) continue;
+      if (!publisher.image.brokers.has(id)) continue;
       const response = await peers
         .call(id, peerMethods.repairObject, { topicId, partition, manifest, offset }, probeTimeoutMs)
         .catch((err: unknown) => logger.debug({ err }, 'a replica could not repair an object of the backup'));

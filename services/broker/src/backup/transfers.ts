@@ -7,7 +7,6 @@ import type { SavedPartition } from '../backup-core/point.ts';
 import { newPartitions, type Partitions } from '../backup-core/point-partitions.ts';
 import { forEachConcurrently } from '../log/concurrently.ts';
 import { type BackupState, isOutdated, isRoundRunning, keysToReplace } from '../metadata/backup-state.ts';
-import { brokersWithout } from '../metadata/features.ts';
 import { logStartOf } from '../metadata/log-start.ts';
 import { isAlive } from '../metadata/metadata-image.ts';
 import { isTiered } from '../metadata/tiered-topics.ts';
@@ -133,15 +132,12 @@ export class Transfers {
     const pairsAmong = (ids: number[]): Pair[] =>
       isAlone ? [] : pairsOf(placement, ids, this.#context.publisher.lastHosts);
     const pairs = pairsAmong(members);
-    const mayLag = this.#mayLag(partition);
-    const lagging = pairs.length === 0 && mayLag && !isAlone ? this.#laggingPairs(partition, members) : [];
-    // Release 0.5.0 knows no `witnessedEnd`, and would remove such records. Pages show that absent brokers are newer.
-    const areUpgraded = brokersWithout(image.brokers, 'backup', 2).length === 0;
-    const isLast = pairsAmong(inSync).length === 0 && areUpgraded && (!mayLag || this.#state.pageEntries !== undefined);
-    const confirming = witnessedEnd === undefined || areUpgraded ? [...pairs, ...lagging] : [];
+    const lagging =
+      pairs.length === 0 && this.#mayLag(partition) && !isAlone ? this.#laggingPairs(partition, members) : [];
+    const isLast = pairsAmong(inSync).length === 0;
     const appending = isLast ? members.map((id): Pair => [id, id]) : witnessedEnd === undefined ? [] : pairs;
     return [
-      ...confirming.map((pair) => ({ pair, confirmsAll: true })),
+      ...[...pairs, ...lagging].map((pair) => ({ pair, confirmsAll: true })),
       ...appending.map((pair) => ({ pair, confirmsAll: false })),
     ];
   }

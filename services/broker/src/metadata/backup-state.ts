@@ -53,7 +53,7 @@ export interface BackupState {
   readonly written: readonly string[];
   /** The names of the points of other clusters and abandoned histories that stay until an operator gives them up. */
   readonly held?: readonly string[] | undefined;
-  /** The number of entries in a full page. Undefined while manifests are written in format 1, which has no pages. */
+  /** The number of entries in a full page. A runner of 0.9.x may begin a round without it, and so without pages. */
   readonly pageEntries?: number | undefined;
   /** The round in which `pageEntries` has last changed. Earlier manifests are rewritten, even without new records. */
   readonly formatRound?: number | undefined;

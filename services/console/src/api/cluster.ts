@@ -29,7 +29,7 @@ export interface Overview {
 }
 
 export interface BackupSummary {
-  readonly state: 'active' | 'overdue' | 'paused' | 'suspended' | 'disabled';
+  readonly state: 'active' | 'overdue' | 'suspended' | 'disabled';
   readonly intervalMs: number;
   /** The age of the last complete restore point, if there is one. */
   readonly ageMs: number | null;
