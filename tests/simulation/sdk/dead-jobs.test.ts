@@ -1,9 +1,7 @@
 // Tests `listDeadJobs` and `retryDeadJobs` against complete simulated brokers.
-import assert from 'node:assert/strict';
 import { type DeadJob, UnrecoverableError } from '@naru/client';
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { ShareProgress } from '../../../services/broker/src/groups/coordinator/share-progress.ts';
-import { eventually, numbers, type Stage } from '../../conformance/on-kafka/stage.ts';
+import { expect, test } from 'vitest';
+import { numbers, type Stage } from '../../conformance/on-kafka/stage.ts';
 import { accepted, createQueue, startWorker } from '../../conformance/on-kafka/worker.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { sdkProtocols, stageOf, withSdk } from './sdk-stage.ts';
@@ -160,28 +158,3 @@ test('Q8: a retry for a group without members survives a power failure in its mi
   ]);
   await sim.complete(startWorker(stage, 'q', { concurrency: 500 }).settles(...accepted(numbers(4_500))));
 });
-
-test('Q8: a coordinator that ignores dead jobs confirms no retry, and its successor has all of them', () =>
-  withSdk('naru', async (stage) => {
-    const admin = stage.client.admin();
-    await createQueue(stage, 'q', numbers(2));
-    const { outcomes } = startWorker(stage, 'q', {}, fail);
-    await eventually(stage, () => assert.equal(outcomes.length, 2));
-    const { load, write } = ShareProgress.prototype;
-    onTestFinished(() => void vi.restoreAllMocks());
-    vi.spyOn(ShareProgress.prototype, 'load').mockImplementation(function (this: ShareProgress, request) {
-      return load.call(this, { ...request, wantsDeadJobs: undefined });
-    });
-    vi.spyOn(ShareProgress.prototype, 'write').mockImplementation(async function (this: ShareProgress, { writes }) {
-      const { errorCodes } = await write.call(this, { writes: writes.map((one) => ({ ...one, deadJobs: undefined })) });
-      return { errorCodes };
-    });
-    await expect(admin.retryDeadJobs('q').orThrow()).rejects.toThrow('Upgrade all brokers');
-    await stage.client.producer().send({ topic: 'q', value: '2' });
-    await eventually(stage, () => assert.equal(outcomes.length, 3));
-    vi.restoreAllMocks();
-    expect(placesOf(await admin.listDeadJobs('q'))).toBe('0@0 0@1 0@2');
-    expect(await admin.listShareGroupOffsets('q').settled()).toMatchObject([
-      { counts: { dead: 3 }, unprocessed: { retryable: 3 } },
-    ]);
-  }));

@@ -18,15 +18,10 @@ export interface CoordinatorLinksOptions {
   };
 }
 
-export interface WriteResult {
-  readonly errorCode: number;
-  readonly storesDeadJobs: boolean;
-}
-
 interface PendingWrite {
   readonly shard: number;
   readonly write: shareState.ShareStateWrite;
-  readonly resolve: (result: WriteResult) => void;
+  readonly resolve: (errorCode: number) => void;
 }
 
 const callTimeoutMs = 6_000;
@@ -80,8 +75,8 @@ export class CoordinatorLinks {
     return true;
   }
 
-  /** Simultaneous writes to one partition of the coordinator share a call. */
-  write(write: shareState.ShareStateWrite): Promise<WriteResult> {
+  /** Simultaneous writes to one partition of the coordinator share a call. Resolves with an error code. */
+  write(write: shareState.ShareStateWrite): Promise<number> {
     return new Promise((resolve) => {
       if (this.#pending.push({ shard: this.#shardOf(write.key), write, resolve }) > 1) return;
       queueMicrotask(() => {
@@ -96,10 +91,7 @@ export class CoordinatorLinks {
     const response = await this.#call(shard, peerMethods.writeShareState, request, () =>
       this.#options.local.write(request),
     );
-    const storesDeadJobs = response?.storesDeadJobs ?? false;
-    for (const [i, { resolve }] of pending.entries()) {
-      resolve({ errorCode: response?.errorCodes[i] ?? errorCodes.NETWORK_EXCEPTION, storesDeadJobs });
-    }
+    for (const [i, { resolve }] of pending.entries()) resolve(response?.errorCodes[i] ?? errorCodes.NETWORK_EXCEPTION);
   }
 
   #shardOf(key: shareState.SharePartitionKey | undefined): number {

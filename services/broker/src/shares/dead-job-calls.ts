@@ -8,16 +8,12 @@ const discarded: ShareError = {
   error: 'COORDINATOR_LOAD_IN_PROGRESS',
   message: 'The leader is loading the state of the group again.',
 };
-const unsupported: ShareError = {
-  error: 'UNSUPPORTED_VERSION',
-  message: "The group's coordinator does not store dead jobs. Upgrade all brokers to 0.5.0 or later.",
-};
 
 export async function listDeadJobs(
   shared: SharePartition,
   { fromOffset, maxJobs, offsets, diedSinceMs }: shares.ListDeadJobsRequest,
 ): Promise<Pick<shares.ListDeadJobsResponse, 'jobs' | 'endOffset'> | ShareError> {
-  const state = await pagedState(shared);
+  const state = await confirmedState(shared);
   if ('error' in state) return state;
   const wanted = new Set(offsets);
   const sinceSeconds = Math.floor(diedSinceMs / 1_000);
@@ -40,19 +36,12 @@ export async function retryDeadJobs(
   offsets: readonly number[],
 ): Promise<ShareError | undefined> {
   const remaining = new Set(offsets);
-  let state = await pagedState(shared);
+  let state = await confirmedState(shared);
   for (let isComplete = false; !isComplete && !('error' in state); ) {
     isComplete = state.retry(remaining);
     state = await confirmedState(shared);
   }
   return 'error' in state ? state : undefined;
-}
-
-/** Returns the state when all jobs that died before this call are in its pages. */
-async function pagedState(shared: SharePartition): Promise<ShareState | ShareError> {
-  // After an upgrade of the coordinator, the first call only loads the pages.
-  if (shared.state?.deadJobs.isAttached === false) await confirmedState(shared);
-  return confirmedState(shared);
 }
 
 /** Waits for a call to the coordinator, which stores all changes so far and proves that the state is current. */
@@ -62,6 +51,5 @@ async function confirmedState(shared: SharePartition): Promise<ShareState | Shar
   shared.wake();
   const failure = await new Promise<ShareError | undefined>((resolve) => store.whenDone(store.requireCall(), resolve));
   if (failure !== undefined && failure.error !== notAcquired.error) return failure;
-  if (shared.state === undefined) return discarded;
-  return shared.state.deadJobs.isAttached ? shared.state : unsupported;
+  return shared.state ?? discarded;
 }

@@ -179,14 +179,7 @@ export class StateStore {
     assert(this.stateEpoch >= 0, 'Q6: a write has the epoch of the loaded state');
     this.#writtenMs = nowMs;
     const write = { key, leaderEpoch, stateEpoch: this.stateEpoch, sequence: ++this.#sequence, ...state.takeChanges() };
-    return async () => {
-      const { errorCode, storesDeadJobs } = await links.write(write);
-      if (errorCode !== errorCodes.NONE || storesDeadJobs === state.deadJobs.isAttached) return errorCode;
-      // The group has moved to a coordinator of another release.
-      if (storesDeadJobs) return this.#loadAttempt(state)();
-      state.deadJobs.detach();
-      return errorCode;
-    };
+    return () => links.write(write);
   }
 
   /** Loads the state, or checks that the loaded state has not been reset. */
@@ -194,21 +187,15 @@ export class StateStore {
     const { key, leaderEpoch, links, startOffsets, onLoaded, clock } = this.#options;
     const offsets = state === undefined ? startOffsets() : createsNothing;
     return async () => {
-      const loaded = await links.load({
-        key,
-        leaderEpoch,
-        wantsDeadJobs: !state?.deadJobs.isAttached,
-        ...(await offsets),
-      });
+      const loaded = await links.load({ key, leaderEpoch, wantsDeadJobs: state === undefined, ...(await offsets) });
       if (loaded?.errorCode !== errorCodes.NONE || this.#phase.name === 'closed')
         return loaded?.errorCode ?? errorCodes.NETWORK_EXCEPTION;
       if (state === undefined) {
         this.stateEpoch = loaded.stateEpoch;
         this.#sequence = loaded.sequence;
-        if (loaded.hasFenced !== false || this.#failures > 0) this.leasedFromMs = clock.monotonicMs() + takeoverMs;
+        if (loaded.hasFenced || this.#failures > 0) this.leasedFromMs = clock.monotonicMs() + takeoverMs;
         onLoaded(loaded as StoredState);
       } else if (loaded.stateEpoch !== this.stateEpoch) return errorCodes.FENCED_STATE_EPOCH;
-      else if (loaded.deadJobs !== undefined) state.attachDeadJobs(loaded.deadJobs);
       return errorCodes.NONE;
     };
   }

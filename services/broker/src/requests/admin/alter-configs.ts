@@ -23,7 +23,6 @@ import {
   type MetadataImage,
   noConfig,
 } from '../../metadata/metadata-image.ts';
-import { upgradeRefusal } from '../../shares/keys/refusals.ts';
 import { Access } from '../authorization/access.ts';
 import { eachItem, type Rule } from '../authorization/acl-rule.ts';
 import { needOnNamed } from '../authorization/required-acls.ts';
@@ -101,11 +100,7 @@ export const alterConfigsApi = defineApi(brokerMethods.alterConfigs, {
       scheduler,
       deadLetterPrefix: effective({ describe }, { type: 'broker', name: String(describe.brokerId) }, prefixKey),
       refusalOf: (change) =>
-        deadLetterRefusal(
-          change,
-          overridesOf(admin.publisher.image, change.resource),
-          new Access(authorizer, caller),
-        ) ?? (Number(change.set['share.key.concurrency']) > 0 ? upgradeRefusal(admin.publisher.image) : undefined),
+        deadLetterRefusal(change, overridesOf(admin.publisher.image, change.resource), new Access(authorizer, caller)),
     }),
   atController: alterConfigsCall,
   audit: ({ resources }, { results }) =>

@@ -10,7 +10,6 @@ import type { Caller } from '../../security/caller.ts';
 import { firstCreditBytes, type Receiver, type Room, workBytesMax } from '../../shares/acquisition.ts';
 import type { Range } from '../../shares/core/ranges.ts';
 import { malformedAcknowledgement, notAcquired, type ShareError } from '../../shares/core/share-rules.ts';
-import { orderRefusal } from '../../shares/keys/refusals.ts';
 import type { PartitionId, ShareLeader } from '../../shares/share-leader.ts';
 import { openingBytes, type Rest, type SharePartition, type Subscriber } from '../../shares/share-partition.ts';
 import type { StateCall } from '../../shares/state-store.ts';
@@ -391,9 +390,10 @@ export class ShareSession implements Receiver, Expiring {
   }
 
   #checkOrder(): void {
-    const { publisher, settingsOf } = this.#leader.options;
-    const refusal = orderRefusal(publisher.image, settingsOf(this.groupId).keyConcurrency);
-    if (refusal !== undefined) this.close(false, refusal);
+    const { keyConcurrency = 1 } = this.#leader.options.settingsOf(this.groupId);
+    if (keyConcurrency === 1) return;
+    const cause = `The group has share.key.concurrency=${keyConcurrency}, so the jobs of a key do not run in order.`;
+    this.close(false, { error: 'INVALID_CONFIG', message: `${cause} Set it to 1, or remove orderBy from the worker.` });
   }
 
   #hasBytes(minBytes: number): boolean {

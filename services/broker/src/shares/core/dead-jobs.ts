@@ -22,8 +22,6 @@ const newJobsMax = 4_096;
  * scattered. A search uses the first and last offsets of the pages.
  */
 export class DeadJobs {
-  /** False while the group's coordinator has a release that stores no dead jobs. New ones then wait in memory. */
-  isAttached = false;
   readonly counts: Record<DeadJob['state'], number> = { dead: 0, requeued: 0 };
   readonly #pages = new Map<number, DeadJobPage>();
   readonly #changed = new Set<number>();
@@ -32,28 +30,21 @@ export class DeadJobs {
   /** No page has a job below this offset. */
   #startOffset = 0;
 
+  constructor(pages: readonly shareState.ShareDeadJobPage[]) {
+    for (const { index, jobs } of pages) this.#set(index, deadJobPage(jobs));
+  }
+
   get hasChanges(): boolean {
-    return this.isAttached && this.#changed.size + this.#new.length > 0;
+    return this.#changed.size + this.#new.length > 0;
   }
 
   get retryableCount(): number {
-    return this.isAttached ? Math.min(this.counts.dead + this.#new.length, deadJobsMax) : 0;
+    return Math.min(this.counts.dead + this.#new.length, deadJobsMax);
   }
 
   /** Whether further jobs should not start before the next write. */
   get isBehind(): boolean {
-    return this.isAttached && this.#new.length >= newJobsMax;
-  }
-
-  attach(pages: readonly shareState.ShareDeadJobPage[]): void {
-    for (const { index, jobs } of pages) this.#set(index, deadJobPage(jobs));
-    this.isAttached = true;
-  }
-
-  detach(): void {
-    for (const index of this.#pages.keys()) this.#set(index, undefined);
-    this.#changed.clear();
-    this.isAttached = false;
+    return this.#new.length >= newJobsMax;
   }
 
   summary(state: DeadJob['state']): JobSummary {
@@ -127,8 +118,7 @@ export class DeadJobs {
 
   /** Returns the changed pages, which count as stored from now on, and the jobs that had to make room for new ones. */
   takeChanges(): { readonly pages: shareState.ShareDeadJobPage[]; readonly evicted: DeadJob[] } {
-    if (!this.hasChanges) return { pages: [], evicted: this.#new.splice(0, this.#new.length - deadJobsMax) };
-    // Only jobs that have waited for `attach` can exceed this number.
+    if (!this.hasChanges) return { pages: [], evicted: [] };
     const jobs = this.#new.splice(0, newJobsMax + unfinishedMax).sort((a, b) => a.offset - b.offset);
     const evicted = this.#evict(this.counts.dead + jobs.length - deadJobsMax);
     for (let index = 0; jobs.length > 0; index++) {

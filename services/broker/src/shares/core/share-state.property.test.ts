@@ -219,7 +219,7 @@ class World {
   write(): void {
     if (!this.state.hasChanges) return;
     const { head, slots, deadJobs } = this.state.takeChanges();
-    for (const page of deadJobs?.pages ?? []) this.pages.set(page.index, page);
+    for (const page of deadJobs.pages) this.pages.set(page.index, page);
     this.head = head;
     for (const slot of slots) {
       if (slot.ranges.length === 0) expect(this.slots.delete(slot.index)).toBe(true);

@@ -50,8 +50,7 @@ export interface Now {
 export interface StoredState {
   readonly head: shareState.ShareHead;
   readonly slots: shareState.ShareSlot[];
-  /** Undefined if the coordinator stores no dead jobs. */
-  readonly deadJobs?: shareState.ShareDeadJobs | undefined;
+  readonly deadJobs: shareState.ShareDeadJobs;
 }
 
 /** Offsets of which a member can acquire any prefix. */
@@ -79,7 +78,7 @@ type Next = Range | Death | typeof finished | typeof undelivered;
 export class ShareState {
   /** See `ShareHead`. */
   lastBatchEpoch: number;
-  readonly deadJobs = new DeadJobs();
+  readonly deadJobs: DeadJobs;
   /** While the memory has no room for more unfinished or dead jobs, only the unfinished jobs are delivered. */
   withholdsNew = false;
   /** See `ShareHead`. */
@@ -96,7 +95,11 @@ export class ShareState {
   readonly #lists = this.#jobs.lists;
 
   constructor({ head, slots, deadJobs }: StoredState, rules: ShareRules, counters: ShareCounters, now: Now) {
-    const { dead, discarded = 0, evicted = 0, lost = 0, deadLetterTopic = '' } = head;
+    const { discarded = 0, evicted = 0, lost = 0, deadLetterTopic = '' } = head;
+    this.deadJobs = new DeadJobs(deadJobs.pages);
+    // Stored pages can disagree with their head and slots: see `earlier/README.md`.
+    this.deadJobs.rewind(head.nextOffset);
+    const dead = Math.max(head.dead, this.deadJobs.retryableCount);
     this.lastBatchEpoch = head.lastBatchEpoch;
     this.#nextOffset = head.nextOffset;
     this.#totals = { dead, discarded, evicted, lost, deadLetterTopic };
@@ -116,7 +119,6 @@ export class ShareState {
       else this.#jobs.add(unlocked({ ...decodeRange(stored), lastOffset, dueMs }, rules));
     }
     this.#reorder(waiting);
-    if (deadJobs !== undefined) this.attachDeadJobs(deadJobs);
     this.configure(rules);
   }
 
@@ -184,14 +186,6 @@ export class ShareState {
     const slots = this.#changed.take(this.#all, this.order?.waiting);
     this.order?.onWrite();
     return { head: this.#isOrdered ? { ...head, isOrdered: true } : head, slots, deadJobs: { pages } };
-  }
-
-  attachDeadJobs({ pages }: shareState.ShareDeadJobs): void {
-    this.deadJobs.attach(pages);
-    // A leader of release 0.4.0 leaves the pages as they are when it rewinds the state.
-    this.deadJobs.rewind(this.#changed.nextOffset);
-    // A coordinator of that release stores the totals of a retry without its pages.
-    this.#totals.dead = Math.max(this.#totals.dead, this.deadJobs.retryableCount);
   }
 
   progress(endOffset: number): Omit<shares.ShareProgress, 'leaderEpoch'> {
@@ -485,7 +479,7 @@ export class ShareState {
     const { retried, isComplete } = this.deadJobs.retry(offsets);
     const totals = this.#totals;
     for (const { offset } of retried) offsets.delete(offset);
-    // A coordinator of release 0.4.0 can leave totals that do not match the pages.
+    // The stored totals can be below those of the pages.
     totals.dead = Math.max(0, totals.dead - retried.length);
     totals.discarded = Math.max(0, totals.discarded - retried.filter(({ hasLetter }) => !hasLetter).length);
     return isComplete;
@@ -503,7 +497,7 @@ export class ShareState {
     for (const { offset, state } of this.deadJobs.takeRequeued(Math.min(room, roomToWait))) {
       const admitted = unlocked({ firstOffset: offset, lastOffset: offset, ...noHistory }, this.#rules);
       assertTransition('admit', state, admitted.state);
-      // A coordinator of release 0.4.0 may have stored an earlier admission of the job without the change of its page.
+      // The stored state can have the job both in a page and in a slot.
       if (this.#all.overlapping(admitted).length > 0 || order?.waiting.has(offset)) continue;
       if (order === undefined) this.#jobs.add(admitted);
       else for (const set of [order.waiting, order.unindexed]) set.add(offset);

@@ -5,7 +5,7 @@ type Stored = shareState.ShareRange;
 
 /**
  * Adds the waiting jobs of a slot to its ranges. All jobs without a history share bitmaps, so the size of a write does
- * not depend on how the keys alternate. No two ranges overlap, because older releases ignore the bitmaps.
+ * not depend on how the keys alternate. No two ranges overlap.
  */
 export function withWaitingJobs(ranges: readonly Stored[], blocks: OffsetSet['blocks'], nextOffset: number): Stored[] {
   const stored: Stored[] = [];
