@@ -8,6 +8,7 @@ import {
   type ObjectBody,
   type ObjectStore,
 } from '@naru/runtime';
+import { decodeSlice, outlineOf } from '../earlier/outline.ts';
 import { BackupObjectError, decodeDocument, encodeDocument, hashOf, hashOfChunks, type ObjectId } from './document.ts';
 import { type Block, decodeFooter, type Footer } from './footer.ts';
 import {
@@ -32,7 +33,6 @@ import {
   type PartitionId,
   totalsOf,
 } from './manifest.ts';
-import { decodeSlice, outlineOf } from './outline.ts';
 import { type Point, PointDecoder } from './point.ts';
 
 const searchedFoldersMax = 100;

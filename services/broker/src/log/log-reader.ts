@@ -1,4 +1,5 @@
 import type { Logger } from '@naru/observability';
+import { hasUnderstatedBatches, ScanBudget } from '../earlier/understated-batches.ts';
 import type { LeaderEpochs } from './leader-epochs.ts';
 import type { LogBounds } from './log-bounds.ts';
 import type { LogConfig } from './log-config.ts';
@@ -11,7 +12,6 @@ import { findCorruptOffset } from './segment/offset-check.ts';
 import { logSuffix, type Segment, timeIndexSuffix } from './segment/segment.ts';
 import type { SegmentList } from './segment/segment-list.ts';
 import { readBatches } from './segment/segment-reader.ts';
-import { hasUnderstatedBatches, ScanBudget } from './segment/understated-batches.ts';
 
 export interface LogReaderParts {
   readonly bounds: Readonly<LogBounds>;

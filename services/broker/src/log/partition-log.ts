@@ -26,7 +26,7 @@ import type { CompactionMark } from './segment/compaction-mark.ts';
 import type { DeferralBudget } from './segment/deferral-budget.ts';
 import type { Segment } from './segment/segment.ts';
 import { mustRoll, SegmentList } from './segment/segment-list.ts';
-import { ScanBudget } from './segment/understated-batches.ts';
+import type { ScanBudget } from '../earlier/understated-batches.ts';
 import { SegmentLifecycle } from './segment-lifecycle.ts';
 import { repeatableStepFailed } from './shortage.ts';
 import { TimestampSearch } from './timestamp-search.ts';
@@ -458,16 +458,16 @@ export class PartitionLog {
   }
 
   /** The first record whose timestamp is at least `timestampMs`; undefined when there is none. */
-  offsetForTimestamp(timestampMs: number, budget: ScanBudget = new ScanBudget()): Promise<TimestampOffset | undefined> {
+  offsetForTimestamp(timestampMs: number, budget?: ScanBudget): Promise<TimestampOffset | undefined> {
     return this.#search(budget).first(timestampMs);
   }
 
   /** The first record with the largest timestamp (KIP-734). */
-  maxTimestampOffset(budget: ScanBudget = new ScanBudget()): Promise<TimestampOffset | undefined> {
+  maxTimestampOffset(budget?: ScanBudget): Promise<TimestampOffset | undefined> {
     return this.#search(budget).largest();
   }
 
-  #search(budget: ScanBudget): TimestampSearch {
+  #search(budget: ScanBudget | undefined): TimestampSearch {
     const parts = { bounds: this.#bounds, segments: this.#segments, health: this.#health };
     return new TimestampSearch(parts, this.#reader, this.config, budget);
   }

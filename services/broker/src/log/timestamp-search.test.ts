@@ -1,8 +1,8 @@
 import { compressions } from '@naru/record';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { ScanBudget } from '../earlier/understated-batches.ts';
 import { defaultLogConfig } from './log-config.ts';
-import { ScanBudget } from './segment/understated-batches.ts';
 import { applyRetention, LogWorld, smallConfig } from './testing/log-world.ts';
 import { permit } from './testing/permit.ts';
 import { batchStating } from './testing/understated-batch.ts';

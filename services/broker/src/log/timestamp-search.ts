@@ -1,39 +1,29 @@
 import { DecodeBudget, readBatchHeader } from '@naru/record';
 import { releaseAll } from '@naru/runtime';
+import { type ScanBudget, UnderstatedSearch } from '../earlier/understated-batches.ts';
 import type { LogConfig } from './log-config.ts';
 import { StorageError } from './log-errors.ts';
 import type { LogReader, LogReaderParts } from './log-reader.ts';
 import type { DamagedBatch, TimestampOffset } from './log-types.ts';
 import { largestTimestamp } from './segment/batch-lookup.ts';
 import type { Segment } from './segment/segment.ts';
-import { findTimestamp, readBatches } from './segment/segment-reader.ts';
-import {
-  decodeMaxTimestamp,
-  hasUnderstatedBatches,
-  type ScanBudget,
-  UnderstatedIndex,
-} from './segment/understated-batches.ts';
-
-/** An index is valid until its log is truncated. */
-const understatedIndexes = new WeakMap<Segment, { readonly index: UnderstatedIndex; readonly truncations: number }>();
+import { decodeMaxTimestamp, findTimestamp, readBatches } from './segment/segment-reader.ts';
 
 /** One search by time in the segments of a log. The methods throw `StorageError`. */
 export class TimestampSearch {
   readonly #parts: Pick<LogReaderParts, 'bounds' | 'segments' | 'health'>;
   readonly #reader: LogReader;
-  readonly #aheadMsMax: number;
-  readonly #budget: ScanBudget;
+  readonly #understated: UnderstatedSearch;
 
   constructor(
     parts: Pick<LogReaderParts, 'bounds' | 'segments' | 'health'>,
     reader: LogReader,
     config: LogConfig,
-    budget: ScanBudget,
+    budget: ScanBudget | undefined,
   ) {
     this.#parts = parts;
     this.#reader = reader;
-    this.#aheadMsMax = config['message.timestamp.after.max.ms'];
-    this.#budget = budget;
+    this.#understated = new UnderstatedSearch(parts.bounds, config['message.timestamp.after.max.ms'], budget);
   }
 
   /** The first record whose timestamp is at least `timestampMs`; undefined when there is none. */
@@ -61,18 +51,16 @@ export class TimestampSearch {
     // The newest segment usually rules out the understated batches of the others.
     for (const segment of this.#parts.segments.snapshot().toReversed()) {
       if (!this.#hasRecords(segment)) continue;
-      const damaged = await this.#reader.readDisk(segment, async () => {
+      const outcome = await this.#reader.readDisk(segment, async () => {
         const statedMs = await largestTimestamp(segment);
         if (statedMs > largestMs) [largestMs, holder] = [statedMs, segment];
         const isPartial = (await segment.content()).unscannedFrom !== undefined;
         const later = isPartial ? await this.#firstIn(segment, Number.MAX_SAFE_INTEGER) : undefined;
         if (later !== undefined && 'kind' in later) return later;
-        const understated = await this.#understatedOf(segment, largestMs);
-        const outcome = await understated?.extendTo(Number.POSITIVE_INFINITY);
-        largestMs = Math.max(largestMs, understated?.maxTimestampMs ?? -1);
-        return outcome;
+        return this.#understated.largest(segment, largestMs);
       });
-      if (damaged !== undefined) throw this.#errorOf(damaged);
+      if (typeof outcome === 'object') throw this.#errorOf(outcome);
+      largestMs = outcome ?? largestMs;
     }
     if (largestMs < 0) return undefined;
     return (await this.first(largestMs)) ?? (holder && this.#largestOfOverstated(holder));
@@ -97,24 +85,8 @@ export class TimestampSearch {
     const mayMatch = largestMs >= timestampMs || unscannedFrom !== undefined;
     const fromOffset = this.#parts.bounds.logStartOffset;
     const start = Math.max(fromOffset, Math.min(times.offsetFor(timestampMs), unscannedFrom ?? segment.nextOffset));
-    const indexed = mayMatch ? await findTimestamp(segment, { timestampMs, fromOffset }, start) : undefined;
-    if (indexed && ('kind' in indexed || indexed.offset <= Math.max(fromOffset, segment.baseOffset))) return indexed;
-    const other = await (await this.#understatedOf(segment, timestampMs))?.find(timestampMs, fromOffset);
-    if (indexed === undefined || other === undefined) return indexed ?? other;
-    return 'kind' in other || other.offset < indexed.offset ? other : indexed;
-  }
-
-  /** Returns undefined if the segment has no understated batch that can reach the timestamp. */
-  async #understatedOf(segment: Segment, timestampMs: number): Promise<UnderstatedIndex | undefined> {
-    if (segment.hasUnderstatedBatches === false) return undefined;
-    const isReached = timestampMs <= (understatedIndexes.get(segment)?.index.maxTimestampMs ?? -1);
-    if (!isReached && timestampMs > ((await segment.writtenMs()) ?? timestampMs) + this.#aheadMsMax) return undefined;
-    if (!(await hasUnderstatedBatches(segment, this.#budget))) return undefined;
-    const { truncations } = this.#parts.bounds;
-    if (understatedIndexes.get(segment)?.truncations !== truncations) {
-      understatedIndexes.set(segment, { index: new UnderstatedIndex(segment), truncations });
-    }
-    return understatedIndexes.get(segment)?.index;
+    const target = { timestampMs, fromOffset };
+    return this.#understated.first(segment, target, mayMatch ? await findTimestamp(segment, target, start) : undefined);
   }
 
   #hasRecords(segment: Segment): boolean {

@@ -1,8 +1,8 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
 import type { TurnScheduler } from '@naru/runtime';
+import { ScanBudget } from '../earlier/understated-batches.ts';
 import { StorageError } from '../log/log-errors.ts';
-import { ScanBudget } from '../log/segment/understated-batches.ts';
 import { codeOf } from '../replication/error-codes.ts';
 import type { LeaderConfirmation } from '../replication/leader-confirmation.ts';
 import type { Isolation, Partition } from '../replication/partition.ts';

@@ -1,8 +1,8 @@
+import { hasUnderstatedBatches, ScanBudget } from '../../earlier/understated-batches.ts';
 import { isCompacted } from '../log-config.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import type { Segment } from '../segment/segment.ts';
 import { headerAt } from '../segment/stored-header.ts';
-import { hasUnderstatedBatches, ScanBudget } from '../segment/understated-batches.ts';
 
 /** A log and the part of it that can be cleaned now. */
 export interface LogToClean {

@@ -5,9 +5,10 @@ import {
   batchSizeAt,
   DecodeBudget,
   decodedBatchBytesMax,
+  elementBytes,
   RecordError,
   RecordReader,
-  understatesTimestamp,
+  summarizeRecords,
   validateBatch,
 } from '@naru/record';
 import { releaseAll, releaseBytes, takeBytes } from '@naru/runtime';
@@ -192,8 +193,8 @@ function damaged(segment: Segment, offset: number, position: number, reason: str
 export interface TimestampTarget {
   readonly timestampMs: number;
   readonly fromOffset: number;
-  /** Whether a batch is also decoded if its header understates its timestamps. */
-  readonly includesUnderstated?: boolean;
+  /** Selects batches that are decoded although their headers indicate no match. */
+  readonly alsoDecodes?: (header: BatchHeader) => boolean;
 }
 
 /** Searches the segment from the batch that contains the offset `start`. */
@@ -224,11 +225,11 @@ export async function findTimestamp(
  */
 export function findInBatches(
   bytes: Uint8Array,
-  { timestampMs, fromOffset, includesUnderstated }: TimestampTarget,
+  { timestampMs, fromOffset, alsoDecodes }: TimestampTarget,
   budget: DecodeBudget,
 ): TimestampOffset | undefined {
   for (const { header, bytes: batch } of batchesOf(bytes)) {
-    if (header.maxTimestampMs < timestampMs && !(includesUnderstated && understatesTimestamp(header))) continue;
+    if (header.maxTimestampMs < timestampMs && !alsoDecodes?.(header)) continue;
     if (budget.isSpent) return headerMatch(header, timestampMs, fromOffset);
     try {
       const reader = new RecordReader(batch, budget);
@@ -253,4 +254,20 @@ function headerMatch(header: BatchHeader, timestampMs: number, fromOffset: numbe
     timestampMs: Math.max(header.maxTimestampMs, Math.floor(timestampMs)),
     leaderEpoch: header.partitionLeaderEpoch,
   };
+}
+
+/** The true largest timestamp of a batch, or undefined if its records cannot be decoded. */
+export function decodeMaxTimestamp(header: BatchHeader, batch: Uint8Array, budget: DecodeBudget): number | undefined {
+  try {
+    const content = budget.decompress(
+      header.compression,
+      batch.subarray(batchHeaderBytes),
+      budget.limitFor(batch.length),
+    );
+    budget.spentBytes += header.recordsCount * elementBytes;
+    return Math.min(summarizeRecords(header, content).maxTimestampMs, Number.MAX_SAFE_INTEGER - 1);
+  } catch (error) {
+    if (error instanceof RecordError) return undefined;
+    throw error;
+  }
 }

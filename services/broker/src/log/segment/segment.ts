@@ -84,7 +84,7 @@ export class Segment {
   needsSeal = false;
   /** Whether the segment was deleted, truncated or replaced. A read that fails for this reason is retried. */
   isGone = false;
-  /** See `understated-batches.ts`. Undefined until this process has seen the headers. */
+  /** See `earlier/understated-batches.ts`. Undefined until this process has seen the headers. */
   hasUnderstatedBatches: boolean | undefined;
 
   readonly place: SegmentPlace;

@@ -1,5 +1,6 @@
 import { peerMethods, type replication, type shareState } from '@naru/rpc';
 import type { Manifest } from '../../backup-core/manifest.ts';
+import { hiddenAgeCheck } from '../../earlier/understated-objects.ts';
 import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
 import { budgetOf } from '../../log/directories/space-budget.ts';
 import type { LogConfig } from '../../log/log-config.ts';
@@ -14,7 +15,6 @@ import { type ClockError, minIsrFor, type PartitionState } from '../../metadata/
 import { agreedTerms, type CleanupTerms, skewMsMax } from '../core/cleanup-terms.ts';
 import { unlessUnreachable } from '../tiering/saved-logs.ts';
 import { expiredRemoteEnd, lossyEpochOf } from '../tiering/tiering-rules.ts';
-import { remoteRecordsOf } from '../tiering/understated-objects.ts';
 import { termsOf, witnessTimeoutMs } from './cleanup-witnesses.ts';
 import type { GateContext, GateOptions } from './gate-context.ts';
 import { JobHolds } from './job-holds.ts';
@@ -153,7 +153,12 @@ export class Expiry {
 
   #endsOf(log: PartitionLog, manifest: Manifest | undefined): EndAt {
     const { highWatermarkOf, saved, image } = this.#options;
-    const remoteRecords = manifest && { ...remoteRecordsOf(saved, manifest), ownedSinceMs: image().backup?.enabledMs };
+    const remoteRecords = manifest && {
+      pages: saved,
+      manifest,
+      ownedSinceMs: image().backup?.enabledMs,
+      hidesAge: hiddenAgeCheck(saved, manifest),
+    };
     const endAt: EndAt = async (atMs, config, fileTimesEnd) => {
       const start = this.startOf(log);
       const remote = remoteRecords && expiredRemoteEnd(remoteRecords, start, log, config, atMs);

@@ -3,12 +3,12 @@ import { assert } from '@naru/runtime';
 import type { Abort, Block } from '../../backup-core/footer.ts';
 import { type DataObject, type Entry, type Manifest, partitionKey } from '../../backup-core/manifest.ts';
 import { between, holding, objectsOf } from '../../backup-core/pages.ts';
+import { UnderstatedObjects } from '../../earlier/understated-objects.ts';
 import type { AbortedTransaction, FetchedBatches, TimestampOffset } from '../../log/log-types.ts';
 import { findInBatches } from '../../log/segment/segment-reader.ts';
 import { DownloadCache } from './download-cache.ts';
 import { SavedLogs, type SavedLogsOptions, unlessUnreachable } from './saved-logs.ts';
 import { UndeliveredReads } from './undelivered-reads.ts';
-import { UnderstatedObjects } from './understated-objects.ts';
 
 export const cachedBytesMax = 32 * 1_048_576;
 const cacheLimits = { bytesMax: cachedBytesMax, patienceMs: 3_000 };

@@ -1,9 +1,9 @@
 import type { Manifest } from '../../backup-core/manifest.ts';
 import { between, holding, unpack } from '../../backup-core/pages.ts';
+import type { ScanBudget } from '../../earlier/understated-batches.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { EpochEndOffset, FetchedBatches, TimestampOffset } from '../../log/log-types.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import type { ScanBudget } from '../../log/segment/understated-batches.ts';
 import { visibleStart } from '../../metadata/log-start.ts';
 import type { RemoteReader } from './remote-reader.ts';
 import { type SavedLogs, unlessUnreachable } from './saved-logs.ts';

@@ -99,16 +99,13 @@ export interface RemoteRecords {
   readonly manifest: Manifest;
   /** When this cluster began to use the store. The objects of a restored cluster have not arrived earlier. */
   readonly ownedSinceMs?: number | undefined;
-  /** Whether there is an understated batch near the offset. Undefined if the download fails. */
-  readonly isUnderstatedAt?: (offset: number) => Promise<boolean | undefined>;
+  /** Whether an entry may have later records than it states, so that its upload must be old enough too. */
+  readonly hidesAge?: (entry: Entry, previous: Entry | undefined, retentionMs: number) => Promise<boolean>;
 }
-
-/** An object whose newest record is within this share of the retention from its upload is not worth a download. */
-const recentShare = 0.01;
 
 /** Applies the total retention to the records from `from` to the local start. Objects expire like segments. */
 export async function expiredRemoteEnd(
-  { pages, manifest, ownedSinceMs = 0, isUnderstatedAt }: RemoteRecords,
+  { pages, manifest, ownedSinceMs = 0, hidesAge }: RemoteRecords,
   from: number,
   { logStartOffset: to, sizeBytes: localBytes }: LocalLog,
   config: LogConfig,
@@ -118,17 +115,7 @@ export async function expiredRemoteEnd(
   const sized = config['retention.bytes'] === unlimited ? manifest : await unpack(pages, manifest, holding(from, to));
   let totalBytes = sized.entries.reduce((sum, entry) => sum + bytesBetween(entry, from, to), localBytes);
   let end = from;
-  let mayFollowUnderstated = true;
-  const isUnderstated = async ({ baseOffset, endOffset, savedMs, maxTimestampMs }: Entry): Promise<boolean> => {
-    if (isUnderstatedAt === undefined) return false;
-    // An upgrade changes the leader epoch between a producer's last batch with -1 and its first corrected one, which
-    // may have old timestamps. Few objects span two epochs, so these are always examined, and stay in case of doubt.
-    const unpacked = await unpack(pages, manifest, holding(baseOffset));
-    if (savedEpochOf(unpacked, baseOffset) !== savedEpochOf(unpacked, endOffset - 1))
-      return (await isUnderstatedAt(baseOffset)) ?? true;
-    const isSuspect = mayFollowUnderstated && savedMs - maxTimestampMs > recentShare * config['retention.ms'];
-    return isSuspect && ((await isUnderstatedAt(baseOffset)) ?? false);
-  };
+  let previous: Entry | undefined;
   const stays = async (entry: Entry): Promise<boolean> => {
     const { maxTimestampMs, savedMs } = entry;
     const sizeBytes = bytesBetween(entry, from, to);
@@ -137,10 +124,9 @@ export async function expiredRemoteEnd(
     const recordsMs = isPage(entry) ? Math.max(maxTimestampMs, savedMs) : ownMs;
     const newestMs = config.isRetentionUnset ? Math.max(recordsMs, savedMs, ownedSinceMs) : recordsMs;
     if (!isExpired({ sizeBytes, newestMs }, totalBytes, config, nowMs)) return true;
-    // The headers of understated batches do not show their age, so the upload must be old enough too.
     const isRecent = !isExpired({ sizeBytes, newestMs: savedMs }, totalBytes, config, nowMs);
-    if (isRecent && (await isUnderstated(entry))) return true;
-    mayFollowUnderstated = maxTimestampMs < 0 || isPage(entry);
+    if (isRecent && (await hidesAge?.(entry, previous, config['retention.ms']))) return true;
+    previous = entry;
     totalBytes -= sizeBytes;
     end = Math.min(entry.endOffset, to);
     return false;

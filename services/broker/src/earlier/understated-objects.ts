@@ -1,13 +1,12 @@
 import { type BatchView, batchesOf, DecodeBudget, decodedBatchBytesMax, understatesTimestamp } from '@naru/record';
 import type { Clock } from '@naru/runtime';
-import type { Block } from '../../backup-core/footer.ts';
-import type { DataObject, Entry, Manifest } from '../../backup-core/manifest.ts';
-import { between, holding, objectsOf } from '../../backup-core/pages.ts';
-import type { TimestampOffset } from '../../log/log-types.ts';
-import { findInBatches } from '../../log/segment/segment-reader.ts';
-import { decodeMaxTimestamp } from '../../log/segment/understated-batches.ts';
-import { type SavedLogs, unlessUnreachable } from './saved-logs.ts';
-import type { RemoteRecords } from './tiering-rules.ts';
+import type { Block } from '../backup-core/footer.ts';
+import { type DataObject, type Entry, isPage, type Manifest } from '../backup-core/manifest.ts';
+import { between, holding, objectsOf, unpack } from '../backup-core/pages.ts';
+import type { TimestampOffset } from '../log/log-types.ts';
+import { decodeMaxTimestamp, findInBatches } from '../log/segment/segment-reader.ts';
+import { type SavedLogs, unlessUnreachable } from '../replication/tiering/saved-logs.ts';
+import { type RemoteRecords, savedEpochOf } from '../replication/tiering/tiering-rules.ts';
 
 /** How far a record is expected to be ahead of the time at which it was saved. */
 const aheadMsMax = 60_000;
@@ -15,20 +14,29 @@ const samplesCount = 4;
 const samplingMsMax = 1_000;
 /** Less than the time that a search may take. */
 const scanMsMax = 2_000;
+/** An object whose newest record is within this share of the retention from its upload is not worth a download. */
+const recentShare = 0.01;
 
-/** For one check of the retention. */
-export function remoteRecordsOf(saved: SavedLogs, manifest: Manifest): RemoteRecords {
+/** For one check of the retention. The headers of understated batches do not show their age. */
+export function hiddenAgeCheck(saved: SavedLogs, manifest: Manifest): NonNullable<RemoteRecords['hidesAge']> {
   const verdicts = new Map<number, Promise<boolean | undefined>>();
-  return {
-    pages: saved,
-    manifest,
-    isUnderstatedAt: (offset) => {
-      const verdict =
-        verdicts.get(offset) ??
-        saved.within(scanMsMax, isUnderstatedAt(saved, manifest, offset)).catch(unlessUnreachable);
-      verdicts.set(offset, verdict);
-      return verdict;
-    },
+  /** Undefined if the download fails. */
+  const verdictAt = (offset: number): Promise<boolean | undefined> => {
+    const verdict =
+      verdicts.get(offset) ??
+      saved.within(scanMsMax, isUnderstatedAt(saved, manifest, offset)).catch(unlessUnreachable);
+    verdicts.set(offset, verdict);
+    return verdict;
+  };
+  return async ({ baseOffset, endOffset, savedMs, maxTimestampMs }, previous, retentionMs) => {
+    // An upgrade changes the leader epoch between a producer's last batch with -1 and its first corrected one, which
+    // may have old timestamps. Few objects span two epochs, so these are always examined, and stay in case of doubt.
+    const unpacked = await unpack(saved, manifest, holding(baseOffset));
+    if (savedEpochOf(unpacked, baseOffset) !== savedEpochOf(unpacked, endOffset - 1))
+      return (await verdictAt(baseOffset)) ?? true;
+    const mayFollowUnderstated = previous === undefined || previous.maxTimestampMs < 0 || isPage(previous);
+    const isSuspect = mayFollowUnderstated && savedMs - maxTimestampMs > recentShare * retentionMs;
+    return isSuspect && ((await verdictAt(baseOffset)) ?? false);
   };
 }
 
@@ -63,7 +71,7 @@ export class UnderstatedObjects {
 
   /** If the time runs out, returns the first record that was not examined, so that a consumer misses none. */
   async find(manifest: Manifest, timestampMs: number, from: number, to: number): Promise<TimestampOffset | undefined> {
-    const target = { timestampMs, fromOffset: from, includesUnderstated: true };
+    const target = { timestampMs, fromOffset: from, alsoDecodes: understatesTimestamp };
     for await (const { header, bytes, budget } of this.#batches(manifest, timestampMs, from, to)) {
       const { baseOffset, baseTimestampMs, partitionLeaderEpoch: leaderEpoch } = header;
       if (budget.isSpent) return { offset: Math.max(from, baseOffset), timestampMs: baseTimestampMs, leaderEpoch };

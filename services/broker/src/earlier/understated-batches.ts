@@ -3,26 +3,18 @@
  * -1. Such an *understated* batch is missing from the time index. It cannot be corrected, because replicas and backups
  * compare their bytes, so searches and retention look for these batches here. The results are kept only in memory.
  */
-import {
-  type BatchHeader,
-  batchesOf,
-  batchHeaderBytes,
-  DecodeBudget,
-  elementBytes,
-  RecordError,
-  summarizeRecords,
-  understatesTimestamp,
-} from '@naru/record';
+import { batchesOf, batchHeaderBytes, DecodeBudget, understatesTimestamp } from '@naru/record';
 import { releaseAll } from '@naru/runtime';
-import type { DamagedBatch, TimestampOffset } from '../log-types.ts';
-import { scanBatches } from './batch-scan.ts';
-import type { Segment } from './segment.ts';
-import { findTimestamp, readBatches } from './segment-reader.ts';
-import { headerIn } from './stored-header.ts';
-import { TimeIndex } from './time-index.ts';
+import type { LogBounds } from '../log/log-bounds.ts';
+import type { DamagedBatch, TimestampOffset } from '../log/log-types.ts';
+import { scanBatches } from '../log/segment/batch-scan.ts';
+import type { Segment } from '../log/segment/segment.ts';
+import { decodeMaxTimestamp, findTimestamp, readBatches, type TimestampTarget } from '../log/segment/segment-reader.ts';
+import { headerIn } from '../log/segment/stored-header.ts';
+import { TimeIndex } from '../log/segment/time-index.ts';
 
 /** The default of `request.max.scanned.bytes`. */
-export const scannedBytesMax = 64 * 1024 * 1024;
+const scannedBytesMax = 64 * 1024 * 1024;
 const samplesMax = 32;
 const sampleBytes = 8 * 1024;
 /** The bytes that are read or decoded without a pause, and for one entry of the index. */
@@ -81,24 +73,52 @@ async function isInSamples(segment: Segment): Promise<boolean> {
   return false;
 }
 
-/** The true largest timestamp of a batch, or undefined if its records cannot be decoded. */
-export function decodeMaxTimestamp(header: BatchHeader, batch: Uint8Array, budget: DecodeBudget): number | undefined {
-  try {
-    const content = budget.decompress(
-      header.compression,
-      batch.subarray(batchHeaderBytes),
-      budget.limitFor(batch.length),
-    );
-    budget.spentBytes += header.recordsCount * elementBytes;
-    return Math.min(summarizeRecords(header, content).maxTimestampMs, Number.MAX_SAFE_INTEGER - 1);
-  } catch (error) {
-    if (error instanceof RecordError) return undefined;
-    throw error;
+type Found = TimestampOffset | DamagedBatch | undefined;
+
+/** An index is valid until its log is truncated. */
+const indexes = new WeakMap<Segment, { readonly index: UnderstatedIndex; readonly truncations: number }>();
+
+/** Corrects what the time indexes of a log's segments have told one search. */
+export class UnderstatedSearch {
+  readonly #bounds: Readonly<LogBounds>;
+  readonly #aheadMsMax: number;
+  readonly #budget: ScanBudget;
+
+  constructor(bounds: Readonly<LogBounds>, aheadMsMax: number, budget: ScanBudget = new ScanBudget()) {
+    this.#bounds = bounds;
+    this.#aheadMsMax = aheadMsMax;
+    this.#budget = budget;
+  }
+
+  /** Returns `indexed`, unless an understated batch has an earlier match. */
+  async first(segment: Segment, { timestampMs, fromOffset }: TimestampTarget, indexed: Found): Promise<Found> {
+    if (indexed && ('kind' in indexed || indexed.offset <= Math.max(fromOffset, segment.baseOffset))) return indexed;
+    const other = await (await this.#indexOf(segment, timestampMs))?.find(timestampMs, fromOffset);
+    if (indexed === undefined || other === undefined) return indexed ?? other;
+    return 'kind' in other || other.offset < indexed.offset ? other : indexed;
+  }
+
+  /** Raises `knownMs` to the largest timestamp in the understated batches. */
+  async largest(segment: Segment, knownMs: number): Promise<number | DamagedBatch> {
+    const index = await this.#indexOf(segment, knownMs);
+    return (await index?.extendTo(Number.POSITIVE_INFINITY)) ?? Math.max(knownMs, index?.maxTimestampMs ?? -1);
+  }
+
+  /** Returns undefined if the segment has no understated batch that can reach the timestamp. */
+  async #indexOf(segment: Segment, timestampMs: number): Promise<UnderstatedIndex | undefined> {
+    if (segment.hasUnderstatedBatches === false) return undefined;
+    const isReached = timestampMs <= (indexes.get(segment)?.index.maxTimestampMs ?? -1);
+    if (!isReached && timestampMs > ((await segment.writtenMs()) ?? timestampMs) + this.#aheadMsMax) return undefined;
+    if (!(await hasUnderstatedBatches(segment, this.#budget))) return undefined;
+    const { truncations } = this.#bounds;
+    if (indexes.get(segment)?.truncations !== truncations)
+      indexes.set(segment, { index: new UnderstatedIndex(segment), truncations });
+    return indexes.get(segment)?.index;
   }
 }
 
 /** A time index of the understated batches of a segment, with 12 bytes for each MiB of records. */
-export class UnderstatedIndex {
+class UnderstatedIndex {
   /** Of the batches that were read so far. */
   maxTimestampMs = -1;
   readonly #segment: Segment;
@@ -127,11 +147,11 @@ export class UnderstatedIndex {
   }
 
   /** Like `findTimestamp`, for the understated batches. */
-  async find(timestampMs: number, fromOffset: number): Promise<TimestampOffset | DamagedBatch | undefined> {
+  async find(timestampMs: number, fromOffset: number): Promise<Found> {
     const damaged = await this.extendTo(timestampMs);
     if (damaged !== undefined || this.maxTimestampMs < timestampMs) return damaged;
     const start = Math.max(fromOffset, this.#times.offsetFor(timestampMs));
-    return findTimestamp(this.#segment, { timestampMs, fromOffset: start, includesUnderstated: true }, start);
+    return findTimestamp(this.#segment, { timestampMs, fromOffset: start, alsoDecodes: understatesTimestamp }, start);
   }
 
   async #readStep(): Promise<DamagedBatch | undefined> {
