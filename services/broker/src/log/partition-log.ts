@@ -1,5 +1,6 @@
 import { batchLayout, readInt32 } from '@naru/record';
 import { assert, type Disk, type DiskError, type Slots, type Timers } from '@naru/runtime';
+import type { ScanBudget } from '../earlier/understated-batches.ts';
 import { currentPath } from './directories/movable-directory.ts';
 import type { FileProofs } from './files/file-proofs.ts';
 import type { ManifestEntry } from './files/log-manifest.ts';
@@ -26,7 +27,6 @@ import type { CompactionMark } from './segment/compaction-mark.ts';
 import type { DeferralBudget } from './segment/deferral-budget.ts';
 import type { Segment } from './segment/segment.ts';
 import { mustRoll, SegmentList } from './segment/segment-list.ts';
-import type { ScanBudget } from '../earlier/understated-batches.ts';
 import { SegmentLifecycle } from './segment-lifecycle.ts';
 import { repeatableStepFailed } from './shortage.ts';
 import { TimestampSearch } from './timestamp-search.ts';
@@ -485,7 +485,7 @@ export class PartitionLog {
   updateConfig(config: LogConfig): void {
     this.#options.config = config;
     try {
-      // A leader of an earlier release ignores the written offset, and would now count the deferred appends.
+      // The high watermark now waits for the write of the deferred appends, and no longer for a sync.
       if (!config['flush.before.ack']) this.#segments.snapshot().at(-1)?.writeDeferred();
     } catch (error) {
       this.#health.appendFailed(error);

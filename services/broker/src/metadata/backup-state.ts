@@ -13,7 +13,7 @@ export interface BackupState {
   readonly intervalMs: number;
   /** The number of complete, scheduled points that are kept. */
   readonly retainedPoints: number;
-  /** The time that they covered when their number was chosen. Release 0.5.0 drops this field. */
+  /** The time that they covered when their number was chosen. */
   readonly coveredMs?: number | undefined;
   /** The size at which a data object is full. */
   readonly objectBytes: number;

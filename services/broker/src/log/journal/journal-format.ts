@@ -21,8 +21,7 @@ export const epochBytes = 4;
 /**
  * States that a segment has these bytes at this position. An entry without bytes revokes the lease. An entry of
  * `anchorBytes` is an *anchor*: it identifies the batch that the next entry follows, and is checked instead of written.
- * Release 0.4.0 ignores anchors. An entry of `epochBytes` is a leader epoch that starts at `baseOffset`, and releases
- * before 0.7.0 ignore it.
+ * An entry of `epochBytes` is a leader epoch that starts at `baseOffset`.
  */
 export interface JournalEntry {
   readonly leaseId: Buffer;
