@@ -146,7 +146,7 @@ describe('our own protocol', () => {
     const isDemand = content === 'a demand';
     const limits = { maxRecords: 1, maxBytes: 1_000, maxWaitMs: 0, held: [], refusesSuspect: false };
     const request = {
-      start: { groupId: names.queue, memberId: 'worker', clientId: '', writesDeadLetters: false },
+      start: { groupId: names.queue, memberId: 'worker', clientId: '', writesDeadLetters: false, revision: 1 },
       requestId: 1,
       added: isDemand ? [{ topic: '', topicId, partitions: [0] }] : [],
       forgotten: [],

@@ -134,7 +134,7 @@ function indirectSamples(): Samples {
 function streamSamples(): Samples {
   const partition = { topic: '', topicId: secretId, partition: 0 };
   const position = { fetchOffset: 0, currentLeaderEpoch: -1, lastFetchedEpoch: -1, maxBytes: 1_000 };
-  const start = { groupId: names.queue, memberId: 'worker', clientId: '', writesDeadLetters: false };
+  const start = { groupId: names.queue, memberId: 'worker', clientId: '', writesDeadLetters: false, revision: 1 };
   const demand = { maxRecords: 1, maxBytes: 1_000, maxWaitMs: 0, held: [], refusesSuspect: false };
   return {
     Produce: [{ request: { acks: 1, timeoutMs: 1_000, partitions: [{ ...partition, records: batch }] } }],

@@ -56,8 +56,8 @@ test('Q7: every event that makes a record available wakes a waiting member', asy
   await receives(a, '1', () => b.acknowledge(0, 0, accept));
   await receives(b, '1#2', () => a.acknowledge(1, 1, release, 250), 250);
   await receives(a, '1#3', () => {}, 2_200);
-  await receives(b, '1#4', () =>
-    a.send({ start: { groupId: '', memberId: '', clientId: '', writesDeadLetters: false } }),
+  await receives(b, '1#3', () =>
+    a.send({ start: { groupId: '', memberId: '', clientId: '', writesDeadLetters: false, revision: 1 } }),
   );
 });
 

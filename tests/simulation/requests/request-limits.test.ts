@@ -188,7 +188,7 @@ describe('row 75: lists', () => {
     fetch.send({ ...fetchFrom(0), partitions, wantData: false });
     share.send({
       ...shareMethods.shareFetch.request.decode(new Uint8Array()),
-      start: { groupId: 'g', memberId: 'm', clientId: '', writesDeadLetters: false },
+      start: { groupId: 'g', memberId: 'm', clientId: '', writesDeadLetters: false, revision: 1 },
       added: [{ topic: '', topicId: long, partitions: [0] }],
     });
     await cluster.sim.runFor(100);

@@ -90,6 +90,7 @@ test('a record that crashes its member is handed over for its dead letter, and t
   expect([await member.take(100), await member.take(100)]).toEqual(['0#2', '']);
   await member.acknowledge(0, 0, accept);
   expect(await member.take(100)).toBe('1#2');
+  await member.acknowledge(1, 1, ackTypes.isolate);
   await member.crash();
   const other = await streamMember('b');
   expect([await other.take(100, { refusesSuspect: true }), await other.take(100)]).toEqual(['3', '2#2']);
@@ -100,6 +101,12 @@ test('a record that crashes its member is handed over for its dead letter, and t
   expect((await member.next()).partitions[0]?.acquired).toMatchObject([{ lastOffset: 1, isExhausted: true }]);
   await member.acknowledge(1, 1, ackTypes.deadLettered);
   expect(progress()).toMatchObject({ lag: 0, dead: 1 });
+});
+
+test('a worker that cannot isolate jobs is refused with the upgrade step', async () => {
+  await startGroup();
+  const member = await streamMember('a', false, 0);
+  expect(await member.next()).toMatchObject({ errorMessage: expect.stringContaining('Upgrade its SDK') });
 });
 
 test('a Kafka client that releases whole polls receives the last deliveries one by one', async () => {

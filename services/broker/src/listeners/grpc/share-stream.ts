@@ -94,6 +94,8 @@ export class ShareStream implements StreamEvents<shares.ShareFetchRequest> {
     if (start === undefined)
       return this.#session ?? { error: 'SHARE_SESSION_NOT_FOUND', message: 'The first request must have `start`.' };
     if (this.#session !== undefined) return invalidRequest('Only the first request may have `start`.');
+    if (!start.revision)
+      return { error: 'UNSUPPORTED_VERSION', message: 'The worker is too old. Upgrade its SDK to 0.9.0 or later.' };
     const member = { ...start, isWorker: true };
     const session = sessions.refusalOf(member, caller) ?? sessions.open(member, caller);
     if ('error' in session) return session;

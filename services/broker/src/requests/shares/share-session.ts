@@ -91,7 +91,6 @@ export class ShareSession implements Receiver, Expiring {
   readonly memberId: string;
   readonly isWorker: boolean;
   readonly writesDeadLetters: boolean;
-  readonly isolatesCrashes: boolean;
   readonly ordersByKey: boolean;
   readonly deadLetterTopic: string | undefined;
   suspect: Range | undefined;
@@ -136,7 +135,6 @@ export class ShareSession implements Receiver, Expiring {
     this.memberId = member.memberId;
     this.isWorker = member.isWorker;
     this.writesDeadLetters = member.writesDeadLetters;
-    this.isolatesCrashes = (member.revision ?? 0) >= 1;
     this.deadLetterTopic = member.deadLetterTopic && clipped(member.deadLetterTopic).slice(0, topicNameLengthMax);
     this.ordersByKey = member.ordersByKey ?? false;
     this.#wantsCommitted = !member.readUncommitted;

@@ -42,7 +42,7 @@ test('Q8: jobs that die in any order are listed, retried and expired in writes o
 test('beyond 100,000 dead jobs the oldest are evicted, and those without a letter are counted as a loss', () => {
   const blank = { head: { nextOffset: 0, lastBatchEpoch: 0, dead: 0 }, slots: [], deadJobs: { pages: [] } };
   const state = new ShareState(blank, rules, new ShareCounters(), now);
-  const holder = { isWorker: true, isolatesCrashes: true, writesDeadLetters: false, suspect: undefined };
+  const holder = { isWorker: true, writesDeadLetters: false, suspect: undefined };
   const failUpTo = (endOffset: number, type: number): shareState.ShareHead => {
     while (state.nextOffset < endOffset) {
       if (state.availableCount(endOffset) === 0) state.takeChanges();

@@ -39,8 +39,8 @@ export function postponed(range: Range, dueMs: number, rules: ShareRules): Range
 export function released(range: Range, dueMs: number, rules: ShareRules): Range | Death {
   if (needsLetter(range)) return postponed(range, dueMs, rules);
   const failureCount = range.failureCount + 1;
-  const { isolatesCrashes } = (range.lock as Lock).holder;
-  const isLast = isolatesCrashes ? failureCount >= rules.deliveryCountLimit : isLastDelivery(range, rules);
+  const { isWorker } = (range.lock as Lock).holder;
+  const isLast = isWorker ? failureCount >= rules.deliveryCountLimit : isLastDelivery(range, rules);
   return isLast ? exhausted(range, rules) : counted({ ...range, failureCount, outcome: 'released', dueMs }, rules);
 }
 
@@ -54,10 +54,9 @@ export function rejected(range: Range, hasLetter: boolean, rules: ShareRules): R
 /** The delivery has ended without an acknowledgement. A crash exhausts only a job that was kept apart from others. */
 export function abandoned(range: Range, hasCrashed: boolean, rules: ShareRules): Range | Death {
   const { holder, isIsolated } = range.lock as Lock;
-  if (needsLetter(range) || (holder.isolatesCrashes && !hasCrashed)) return unlocked(range, rules);
+  if (needsLetter(range) || (holder.isWorker && !hasCrashed)) return unlocked(range, rules);
   // An application with Kafka's client also closes its session after an exception, so it does leave suspects.
-  if (holder.isWorker && !hasCrashed) return released(range, 0, rules);
-  const wasApart = holder.isolatesCrashes ? isIsolated : range.outcome === 'abandoned';
+  const wasApart = holder.isWorker ? isIsolated : range.outcome === 'abandoned';
   if (isLastDelivery(range, rules) && (wasApart || !hasCrashed)) return exhausted(range, rules);
   return counted({ ...range, outcome: 'abandoned' }, rules);
 }

@@ -13,7 +13,7 @@ import { ShareState, type StoredState } from './share-state.ts';
 
 const key = { groupId: 'g', topicId: 'AAECAwQFBgcICQoLDA0ODw', partition: 0 };
 const usual = { lockDurationMs: 100, retryBackoffMs: 10, retryBackoffMaxMs: 10, canRenew: true, locksMax: 20_000 };
-const holder = (): Holder => ({ isWorker: true, writesDeadLetters: false, isolatesCrashes: true, suspect: undefined });
+const holder = (): Holder => ({ isWorker: true, writesDeadLetters: false, suspect: undefined });
 
 /** Q9 as a model: `unfinished` is what a new leader would deliver. */
 function hasTurn(offset: number, unfinished: Iterable<number>, keyOf: (offset: number) => unknown, limit = 0): boolean {

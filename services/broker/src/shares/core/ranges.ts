@@ -10,10 +10,11 @@ export interface Span {
 /** A share session, as the owner of locks. */
 export interface Holder {
   readonly memberId?: string;
-  /** A member that uses gRPC. It renews its locks, so an expired lock means that it has crashed or stalled. */
+  /**
+   * A member that uses gRPC. It renews its locks, so an expired lock means that it has crashed or stalled. It also
+   * reports when a job runs alone, so that a crash need not cost its other jobs an attempt.
+   */
   readonly isWorker: boolean;
-  /** A worker that reports when a job runs alone, so that a crash need not cost its other jobs an attempt. */
-  readonly isolatesCrashes: boolean;
   readonly writesDeadLetters: boolean;
   readonly ordersByKey?: boolean;
   readonly deadLetterTopic?: string | undefined;

@@ -25,7 +25,6 @@ class World {
   readonly holders: Holder[] = [0, 1, 2, 3].map((i) => ({
     isWorker: i > 0,
     writesDeadLetters: i === 2,
-    isolatesCrashes: i === 3,
     suspect: undefined,
   }));
   readonly jobs = new Map<number, Job>();
@@ -66,7 +65,7 @@ class World {
 
   fail([offset, job]: [number, Job], state: Job['state'], dueMs = 0, hasCrashed = false): void {
     const isLast = job.count + 1 === this.rules.deliveryCountLimit;
-    const isolates = job.owner?.isolatesCrashes;
+    const isolates = job.owner?.isWorker;
     if (state === 'available') job.failures++;
     const isGuilty = hasCrashed ? job.isIsolated : job.failures === this.rules.deliveryCountLimit;
     if (job.state === 'exhausted') job.dueMs = dueMs;
@@ -178,10 +177,9 @@ class World {
   close(holder: Holder, a: number): void {
     const hasCrashed = a > 3;
     this.state.release(holder, hasCrashed);
-    const state = holder.isWorker && !hasCrashed ? 'available' : 'abandoned';
     for (const entry of this.where((job) => job.owner === holder)) {
-      if (holder.isolatesCrashes && !hasCrashed) entry[1].owner = undefined;
-      else this.fail(entry, state, 0, hasCrashed);
+      if (holder.isWorker && !hasCrashed) entry[1].owner = undefined;
+      else this.fail(entry, 'abandoned', 0, hasCrashed);
     }
   }
 

@@ -103,7 +103,7 @@ export class KafkaMember {
 }
 
 /** A member that fetches partition 0 over gRPC. */
-export async function streamMember(memberId: string, writesDeadLetters = false) {
+export async function streamMember(memberId: string, writesDeadLetters = false, revision = 1) {
   const channel = await cluster.sim.complete(cluster.rpc.connect(cluster.addressOf(leaderId())));
   const stream = channel.open(shareMethods.shareFetch);
   const responses: shares.ShareFetchResponse[] = [];
@@ -135,7 +135,7 @@ export async function streamMember(memberId: string, writesDeadLetters = false) 
     return cluster.sim.runFor(100);
   };
   send({
-    start: { groupId, memberId, clientId: '', writesDeadLetters },
+    start: { groupId, memberId, clientId: '', writesDeadLetters, revision },
     added: [{ topicId, topic: '', partitions: [0] }],
   });
   return { responses, send, demand, next, nextText, take, acknowledge, crash };

@@ -82,9 +82,9 @@ export interface BackupMoveProgress {
 }
 
 export interface BackupStatus {
-  /** active, paused (beside brokers of an earlier release), suspended (read-only) or disabled. */
+  /** active, suspended (read-only) or disabled. */
   state: string;
-  /** Why the backup is paused or suspended, or why the latest round has no complete point. */
+  /** Why the backup is suspended, or why the latest round has no complete point. */
   problem: string;
   url: string;
   backupId: string;

@@ -3238,7 +3238,7 @@ export const PeerDefinition = {
       responseStream: false,
       options: {},
     },
-    /** A replica uploads an unusable data object again. Brokers before release 0.6.0 do not implement it. */
+    /** A replica uploads an unusable data object again. */
     repairObject: {
       name: "RepairObject",
       requestType: RepairObjectRequest as typeof RepairObjectRequest,

@@ -64,7 +64,7 @@ export interface ShareRange {
     | undefined;
   /**
    * Only the offsets with a bit are unfinished, and these have no history. The lowest bit of the first byte stands for
-   * `first_offset`, rounded down to a multiple of 8. Releases before 0.8.0 deliver all offsets of the range.
+   * `first_offset`, rounded down to a multiple of 8.
    */
   unfinished?: Uint8Array | undefined;
 }
@@ -103,11 +103,11 @@ export interface LoadShareStateResponse {
   sequence: number;
   head: ShareHead | undefined;
   slots: ShareSlot[];
-  /** Set if they were requested, except by release 0.4.0. */
+  /** Set if they were requested. */
   deadJobs?:
     | ShareDeadJobs
     | undefined;
-  /** This load has fenced the leader of an earlier epoch. Absent before 0.8.0. */
+  /** This load has fenced the leader of an earlier epoch. */
   hasFenced?: boolean | undefined;
 }
 
@@ -136,7 +136,7 @@ export interface WriteShareStateResponse {
    * coordinator.
    */
   errorCodes: number[];
-  /** Not set by release 0.4.0, which ignores the pages of a write. */
+  /** Always set, because a leader of 0.9.x otherwise stops writing its dead jobs. */
   storesDeadJobs?: boolean | undefined;
 }
 

@@ -123,7 +123,7 @@ export interface ShareProgress {
   awaitingDeadLetter: number;
   /** The records that were rejected or exhausted, and have not been retried. A reset keeps the retryable ones before it. */
   dead: number;
-  /** Release 0.4.0 does not report the following fields. The part of `dead` that has no dead letter. */
+  /** The part of `dead` that has no dead letter. */
   discarded?:
     | number
     | undefined;
@@ -171,7 +171,7 @@ export interface ShareSessionStart {
    */
   writesDeadLetters: boolean;
   /**
-   * With 1, a record is exhausted only when its failures reach the delivery limit, or when the member crashes in the
+   * At least 1. A record is exhausted only when its failures reach the delivery limit, or when the member crashes in the
    * record's last delivery after it has isolated the record. An orderly end of the session counts no delivery.
    */
   revision?:
@@ -187,7 +187,7 @@ export interface ShareSessionStart {
     | undefined;
   /**
    * The session's partitions apply share.key.concurrency=1 to all members from now on, unless the group has that setting.
-   * Another value ends the session with INVALID_CONFIG. Leaders below revision 2 ignore this field.
+   * Another value ends the session with INVALID_CONFIG.
    */
   ordersByKey?:
     | boolean
@@ -269,7 +269,7 @@ export interface SharePartitionResult {
    */
   records: Uint8Array[];
   acquired: AcquiredRecords[];
-  /** The limit for the running jobs of a key, if the partition has one. Release 0.8.0 does not report it. */
+  /** The limit for the running jobs of a key, if the partition has one. */
   keyConcurrency?: number | undefined;
 }
 
