@@ -1,3 +1,4 @@
+import { binarySearch } from '@naru/runtime';
 import { compareAt } from './bytes.ts';
 import type { RowArena } from './row-arena.ts';
 import { sortedIds } from './sort-keys.ts';
@@ -94,14 +95,10 @@ export class KeyOrder {
   }
 
   #countBefore(block: Block, key: Uint8Array, hint: number): number {
-    let low = 0;
-    for (let high = block.length >> 1; low < high; ) {
-      const middle = (low + high) >> 1;
-      const other = block[2 * middle]!;
-      if (other === hint ? this.#rows.compare(block[2 * middle + 1]! | 0, key) < 0 : other < hint) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return binarySearch(block.length >> 1, (i) => {
+      const other = block[2 * i]!;
+      return other === hint ? this.#rows.compare(block[2 * i + 1]! | 0, key) >= 0 : other > hint;
+    });
   }
 
   #isAt(key: Uint8Array, hint: number): boolean {
