@@ -12,7 +12,7 @@ import { workerProgram } from './worker-program.ts';
 const target = 'node20';
 
 /** Besides the workspace packages, a bundle contains these small JavaScript packages without dependencies. */
-export const bundledPackages = ['@bufbuild/protobuf', 'croner', 'fzstd', 'jose', 'preact', 'uplot'];
+export const bundledPackages = ['@bufbuild/protobuf', '@exodus/bytes', 'croner', 'fzstd', 'jose', 'preact', 'uplot'];
 
 const realTime = join(root, 'packages/runtime/src/node/real-time.ts');
 /** The globals that sources use without the runtime, and that an application's tests may fake. */

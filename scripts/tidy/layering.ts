@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { ambientAllowed, ambientCalls, type Layer, layers, pureNodeModules } from './layers.ts';
+import { ambientAllowed, ambientCalls, type Layer, layers, pureEntries, pureNodeModules } from './layers.ts';
 import { ungatedRemovals } from './removals.ts';
 import { importsOf, type Source } from './repository.ts';
 
@@ -61,7 +61,7 @@ function refusal(path: string, imported: string, layer: FolderLayer): string | u
     return isAllowed ? undefined : `${folder} may not use it`;
   }
   if (imported.startsWith('@naru/')) {
-    if (packages.includes(imported.split('/')[1] as string)) return undefined;
+    if (pureEntries.includes(imported) || packages.includes(imported.split('/')[1] as string)) return undefined;
     return `${folder} may import ${packages.join(', ') || 'no package'}`;
   }
   return imported.startsWith('.') ? siblingRefusal(path, imported, layer) : dependencyRefusal(path, imported);

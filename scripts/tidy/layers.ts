@@ -36,6 +36,9 @@ export const pureNodeModules = [
   'node:diagnostics_channel',
 ];
 
+/** The same for entries of packages. */
+export const pureEntries = ['@naru/runtime/text'];
+
 /** Folder or file → its layer. A file belongs to the innermost entry of the list. */
 export const layers: Readonly<Record<string, Layer>> = {
   'packages/runtime': { packages: [], drivers: ['@aws-sdk/client-s3'], node: 'anything' },

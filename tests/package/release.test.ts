@@ -59,6 +59,7 @@ describe('the release', () => {
     const installed = [
       ...(await installedPackages()),
       '@bufbuild/protobuf',
+      '@exodus/bytes',
       'croner',
       'fzstd',
       'jose',

@@ -1,4 +1,5 @@
 import { isAbsolute, join, normalize, sep } from 'node:path';
+import { decodeText } from '@naru/runtime/text';
 import { ConfigError, ProblemCollector } from './config-error.ts';
 import { parseProperties } from './properties.ts';
 
@@ -131,7 +132,7 @@ function directoryProvider(sources: ProviderSources, parameter: string, allowed:
     }
     const file = join(path, name);
     check(file);
-    return new TextDecoder().decode(readNamedFile(sources, file)).replace(/\r?\n$/, '');
+    return decodeText(readNamedFile(sources, file)).replace(/\r?\n$/, '');
   };
 }
 

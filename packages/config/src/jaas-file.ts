@@ -1,5 +1,5 @@
 import { ConfigError } from './config-error.ts';
-import { decodeLatin1, decodeUnicode } from './text-file.ts';
+import { decodeJavaFile } from './java-text.ts';
 
 /** One login module in a section of a JAAS file. */
 export interface LoginModule {
@@ -28,7 +28,7 @@ const sizeMax = 4 * 1_024 * 1_024;
  */
 export function readJaasFile(bytes: Uint8Array, properties: ReadonlyMap<string, string> = new Map()): JaasSections {
   if (bytes.length > sizeMax) throw new ConfigError('', 'this is not a JAAS file: it is larger than 4 MiB');
-  const tokens = new Tokens(decodeUnicode(bytes) ?? decodeLatin1(bytes));
+  const tokens = new Tokens(decodeJavaFile(bytes).text);
   const sections = new Map<string, LoginModule[]>();
   while (!tokens.isAtEnd) {
     const { text: name, line } = tokens.value('the name of a section, such as KafkaServer');

@@ -1,5 +1,5 @@
+import { decodeText } from '@naru/runtime/text';
 import { ConfigError } from './config-error.ts';
-import { decodeUnicode } from './text-file.ts';
 
 /** Strings, punctuation, and the words between them. */
 const tokenPattern = /"[^"\\]*(?:\\.?[^"\\]*)*"?|[{}[\],:]|[^\s"{}[\],:]+/g;
@@ -10,8 +10,12 @@ const tokenPattern = /"[^"\\]*(?:\\.?[^"\\]*)*"?|[{}[\],:]|[^\s"{}[\],:]+/g;
  */
 export function parseJsonText(bytes: Uint8Array, subject: string): unknown {
   const refusal = (cause: string): ConfigError => new ConfigError('', `${subject} is not valid JSON: ${cause}`);
-  const text = decodeUnicode(bytes);
-  if (text === undefined) throw refusal('it is not in UTF-8; save it as UTF-8');
+  let text: string;
+  try {
+    text = decodeText(bytes);
+  } catch (error) {
+    throw refusal((error as Error).message);
+  }
   const tokens = [...text.matchAll(tokenPattern)];
   const lineOf = (index: number): number => text.slice(0, tokens[index]?.index).split('\n').length;
   let value: unknown;

@@ -1,14 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import {
-  ConfigError,
-  decodeText,
-  defineConfig,
-  formatProperties,
-  parseProperties,
-  readProperties,
-  withLines,
-} from './index.ts';
+import { ConfigError, defineConfig, formatProperties, parseProperties, readProperties, withLines } from './index.ts';
 
 describe('entries', () => {
   test.each([
@@ -66,23 +58,24 @@ describe('encodings', () => {
     ['UTF-8', Buffer.from(text)],
     ['UTF-8 with a mark', Buffer.from(`\uFEFF${text}`)],
     ['UTF-16 with a mark', Buffer.concat([Buffer.from([0xff, 0xfe]), utf16])],
-    ['UTF-16 without', utf16],
     ['UTF-16, high bytes first, with a mark', Buffer.from(Buffer.concat([Buffer.from([0xff, 0xfe]), utf16])).swap16()],
-    ['UTF-16, high bytes first, without', Buffer.from(utf16).swap16()],
   ])('%s', (_, bytes) => {
-    expect(decodeText(bytes)).toBe(text);
     expect(parseProperties(bytes)).toEqual({ größe: '1', b: '€' });
   });
 
   test("ISO-8859-1, Java's encoding of these files", () => {
-    expect(() => decodeText(Buffer.from('größe=ü', 'latin1'))).toThrow('save the file as UTF-8');
     const { values, remarks } = readProperties(Buffer.from('# für uns\ngröße=ü\nb=1', 'latin1'));
     expect(values).toEqual({ größe: 'ü', b: '1' });
     expect(remarks).toEqual([expect.stringMatching(/^line 2 of 'größe' is not in UTF-8/)]);
   });
 
-  test('UTF-16 text that was read as UTF-8 is recognized', () => {
-    expect(() => parseProperties(utf16.toString('utf8'))).toThrow('save the file as UTF-8');
+  test.each([
+    [utf16, 'UTF-16 without a byte-order mark'],
+    [utf16.toString('utf8'), 'UTF-16 without a byte-order mark'],
+    [Buffer.from('\xef\xbb\xbfa=ü', 'latin1'), 'not valid UTF-8'],
+  ])('other bytes are not read as ISO-8859-1 (%#)', (source, cause) => {
+    expect(() => parseProperties(source)).toThrow(ConfigError);
+    expect(() => parseProperties(source)).toThrow(cause);
   });
 
   test('an empty file', () => {

@@ -1,5 +1,5 @@
 import { ConfigError, joinProblems, ProblemCollector } from './config-error.ts';
-import { decodeLatin1, decodeUnicode } from './text-file.ts';
+import { decodeJavaFile } from './java-text.ts';
 
 /** Limits the length of the error for a file of another kind. */
 const invalidLinesMax = 100;
@@ -22,16 +22,12 @@ export interface StrictReading {
 /**
  * Reads a `.properties` file as `java.util.Properties` does: `key=value`, `key: value` or `key value`, `#` and `!`
  * comments, a backslash at the end of a line joins it with the next, `\\`, `\n`, `\t`, `\:`, `\=`, `\uXXXX`. Trailing
- * blanks belong to the value. If a key occurs twice, the last entry is used. Bytes may be UTF-8, UTF-16 or else
- * ISO-8859-1, Java's encoding of these files. Throws one `ConfigError` for the lines that cannot be read.
+ * blanks belong to the value. If a key occurs twice, the last entry is used.
+ * Throws one `ConfigError` for the lines that cannot be read.
  * With `strict`, so are those that Java reads differently from what their author probably meant.
  */
 export function readProperties(source: string | Uint8Array, strict?: StrictReading): Properties {
-  const unicode = typeof source === 'string' ? source : decodeUnicode(source);
-  const text = (unicode ?? decodeLatin1(source as Uint8Array)).replace(/^\uFEFF/, '');
-  if (text.includes('\0')) {
-    throw new ConfigError('', 'this is not text, or UTF-16 text that was read as UTF-8: save the file as UTF-8');
-  }
+  const { text, isLatin1 } = decodeJavaFile(typeof source === 'string' ? Buffer.from(source) : source);
   const values: Record<string, string> = Object.create(null);
   const lines = new Map<string, number>();
   const remarks: string[] = [];
@@ -50,9 +46,9 @@ export function readProperties(source: string | Uint8Array, strict?: StrictReadi
       if (strict) refuse(`${conflict}: keep one, or join them`);
       else remarks.push(`${conflict}: the last one is used`);
     }
-    const mistake = strict && mistakeIn({ line, content }, key, strict, unicode === undefined);
+    const mistake = strict && mistakeIn({ line, content }, key, strict, isLatin1);
     if (mistake !== undefined) refuse(mistake);
-    if (unicode === undefined && /[^\0-\x7f]/.test(key + value)) {
+    if (isLatin1 && /[^\0-\x7f]/.test(key + value)) {
       remarks.push(
         `line ${line} of '${key}' is not in UTF-8 and was read as ISO-8859-1, as Java does: save the file as UTF-8`,
       );

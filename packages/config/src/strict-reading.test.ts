@@ -33,7 +33,7 @@ describe('JSON', () => {
   it.each([
     ['{"config": {"a": "1",\n"\\u0061": "2"}}', "'a' has different values on lines 1 and 2"],
     ['{"config": {"a": 1}, "config": {"b": 1}}', "'config' has different values"],
-    ['{"a": "M\xe4rz"}', 'not in UTF-8'],
+    ['{"a": "M\xe4rz"}', 'not valid UTF-8'],
     ['{"a": "http://b",\n// c\n"d": 1}', 'line 2 has a comment'],
     ['{"a": "\\\\d",\n"b": "\\d"}', 'line 2 has a backslash'],
     ['{"a": 1,}', 'a comma before'],

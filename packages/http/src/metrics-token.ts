@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { isLoopback } from '@naru/config';
+import { decodeText } from '@naru/runtime/text';
 import { isSecret, tokenIn } from './credentials.ts';
 
 /** Replaces a text that may name a topic. */
@@ -13,7 +14,7 @@ export function areNamesPublic(file: string | undefined, isSecured: boolean, cli
 export function hasMetricsToken(file: string | undefined, authorization: string | undefined): boolean {
   if (file === undefined || authorization === undefined) return false;
   try {
-    return isSecret(tokenIn(authorization), readFileSync(file, 'utf8').trim());
+    return isSecret(tokenIn(authorization), decodeText(readFileSync(file)).trim());
   } catch {
     return false;
   }

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { decodeText } from '@naru/runtime/text';
 import { UsageError, wholeNumber } from './flags.ts';
 
 /** The fields in the brackets of `SCRAM-SHA-256=[iterations=8192,password=pw]`. */
@@ -55,7 +56,7 @@ function fieldsIn(text: string, keys: readonly string[], form: string): Map<stri
 }
 
 function credentialOf(fields: ReadonlyMap<string, string>, form: string): ScramText {
-  const password = fields.get('password') ?? readFileSync(0, 'utf8').split(/\r?\n/, 1)[0] ?? '';
+  const password = fields.get('password') ?? decodeText(readFileSync(0)).split(/\r?\n/, 1)[0] ?? '';
   if (password === '') throw new UsageError(form);
   return { name: fields.get('name'), password, iterations: iterationsOf(fields) };
 }

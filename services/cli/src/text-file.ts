@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { decodeText } from '@naru/config';
+import { decodeText } from '@naru/runtime/text';
 import { CommandError } from './command.ts';
 
 /** Reads a text file in UTF-8 or, with a byte-order mark, UTF-16. */

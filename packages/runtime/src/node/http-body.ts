@@ -1,7 +1,8 @@
 import { isUtf8 } from 'node:buffer';
 import type { IncomingHttpHeaders } from 'node:http';
 import { promisify } from 'node:util';
-import { brotliDecompress, inflateRaw, unzip } from 'node:zlib';
+import { brotliDecompress, unzip } from 'node:zlib';
+import { decodeText, TextError } from '../text.ts';
 
 export interface HttpBody {
   /** The text in the response's content encoding and charset. */
@@ -14,12 +15,11 @@ export interface HttpBody {
 
 type Decompress = (bytes: Buffer, options: { maxOutputLength: number }) => Promise<Buffer>;
 
-const gunzip: Decompress = promisify(unzip);
+const inflate: Decompress = promisify(unzip);
 const decompressors = new Map<string, Decompress>([
-  ['gzip', gunzip],
-  ['x-gzip', gunzip],
-  // Some servers omit the header of zlib, whose first byte names method 8.
-  ['deflate', (bytes, options) => ((bytes[0] as number) % 16 === 8 ? gunzip : promisify(inflateRaw))(bytes, options)],
+  ['gzip', inflate],
+  ['x-gzip', inflate],
+  ['deflate', inflate],
   ['br', promisify(brotliDecompress)],
 ]);
 
@@ -34,8 +34,7 @@ export async function decodeBody(sent: Buffer, headers: IncomingHttpHeaders, byt
     if (result instanceof Buffer) bytes = result;
     else if ((result as NodeJS.ErrnoException | undefined)?.code === 'ERR_BUFFER_TOO_LARGE')
       return { body: '', problem: `the response is longer than ${bytesMax} bytes after its decompression` };
-    // Misconfigured servers put other values into this header, such as the charset.
-    else if (!isUtf8(bytes))
+    else
       return {
         body: '',
         problem: `the response's content encoding ${name} is ${result ? 'damaged' : 'not supported'}`,
@@ -45,27 +44,17 @@ export async function decodeBody(sent: Buffer, headers: IncomingHttpHeaders, byt
 }
 
 function textOf(bytes: Buffer, charset: string): HttpBody {
-  const encoding = encodingOf(charset);
-  // Many servers declare Latin-1 by default and send UTF-8. Real Latin-1 text is valid UTF-8 only if it is ASCII.
-  if ([undefined, 'utf-8', 'windows-1252'].includes(encoding) && isUtf8(bytes)) return { body: bytes.toString() };
-  if (encoding === undefined)
-    return { body: bytes.toString(), problem: `the response's charset ${charset} is not supported`, isLegible: true };
-  const decode = (fatal: boolean): string => {
-    const decoder = new TextDecoder(encoding, { fatal });
-    // Without `stream`, some versions of Node decode windows-1252 as Latin-1, and lose the euro sign.
-    return decoder.decode(bytes, { stream: true }) + decoder.decode();
-  };
+  // Many servers declare Latin-1 by default and send UTF-8, which would be garbled without an error.
+  const encoding =
+    /^(iso.?8859.1|latin1|(us-)?ascii|(windows-|cp)1252)$/i.test(charset) && isUtf8(bytes) ? 'UTF-8' : charset;
   try {
-    return { body: decode(true) };
-  } catch {
-    return { body: decode(false), problem: `the response is not valid ${charset}`, isLegible: true };
-  }
-}
-
-function encodingOf(charset: string): string | undefined {
-  try {
-    return new TextDecoder(charset).encoding;
-  } catch {
-    return undefined;
+    return { body: decodeText(bytes, { encoding }) };
+  } catch (error) {
+    const isKnown = error instanceof TextError;
+    return {
+      body: decodeText(bytes, { encoding: isKnown ? encoding : 'UTF-8', isLossy: true }),
+      problem: isKnown ? `the response is not valid ${charset}` : `the response's charset ${charset} is not supported`,
+      isLegible: true,
+    };
   }
 }

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync } from 'node:zlib';
+import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
 import { httpRequest } from './http-request.ts';
 
@@ -24,14 +24,14 @@ test.for<[Record<string, string>, Buffer, string | RegExp]>([
   [charset('"windows-1252"'), Buffer.of(0x35, 0x80), '5€'],
   [charset('UTF-16LE'), Buffer.from('ab', 'utf16le'), 'ab'],
   [charset('EUC-KR'), Buffer.of(0xb0, 0xa1), '가'],
-  [charset('unknown'), name, 'Müller'],
-  [charset('unknown'), Buffer.of(0xfc), /charset unknown is not supported/],
+  [{}, Buffer.from('\ufeffMüller'), 'Müller'],
+  [charset('UTF-8'), Buffer.from('\ufeffMüller', 'utf16le'), 'Müller'],
+  [charset('unknown'), name, /charset unknown is not supported/],
   [{}, Buffer.of(0xfc), /not valid UTF-8/],
   [encoding('gzip'), gzipSync(name), 'Müller'],
   [encoding('deflate'), deflateSync(name), 'Müller'],
-  [encoding('deflate'), deflateRawSync(name), 'Müller'],
   [encoding('gzip, br'), brotliCompressSync(gzipSync(name)), 'Müller'],
-  [encoding('UTF-8'), name, 'Müller'],
+  [encoding('UTF-8'), name, /utf-8 is not supported/],
   [encoding('gzip'), Buffer.of(), ''],
   [encoding('gzip'), gzipSync(name).subarray(0, -9), /gzip is damaged/],
   [encoding('compress'), Buffer.of(0x1f, 0x9d), /compress is not supported/],

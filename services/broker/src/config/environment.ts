@@ -1,14 +1,15 @@
 // The environment variables with which the container images of Apache Kafka, Confluent and Bitnami configure a broker.
+
 import { join } from 'node:path';
 import {
   ConfigError,
-  decodeText,
   type JaasFile,
   jaasFileOf,
   javaVariables,
   type ProviderSources,
   readNamedFile,
 } from '@naru/config';
+import { decodeText } from '@naru/runtime/text';
 
 type Environment = ProviderSources['environment'];
 

@@ -3,6 +3,7 @@ import type { Logger } from '@naru/observability';
 import { type Disk, NetworkError } from '@naru/runtime';
 import { RenewableTls, renewalIntervalMs, SslError } from '@naru/runtime/certificates';
 import { httpRequest } from '@naru/runtime/node';
+import { decodeText } from '@naru/runtime/text';
 import type { OauthConfig } from '../config/oauth-config.ts';
 import { IssuerKeys } from '../security/sasl/issuer-keys.ts';
 import { TokenValidator } from '../security/sasl/token-validator.ts';
@@ -59,7 +60,7 @@ function keysOf(listener: string, oauth: OauthConfig, { runtime, logger }: Broke
 }
 
 async function readKeys(disk: Disk, url: URL): Promise<string> {
-  return Buffer.from(await disk.readFile(decodeURIComponent(url.pathname))).toString('utf8');
+  return decodeText(await disk.readFile(decodeURIComponent(url.pathname)));
 }
 
 function requestOf(listener: string, { keysUrl, tls }: OauthConfig, logger: Logger): () => Promise<string> {

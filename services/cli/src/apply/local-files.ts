@@ -1,6 +1,6 @@
 import { closeSync, openSync, readdirSync, readSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { decodeText } from '@naru/config';
+import { decodeText } from '@naru/runtime/text';
 import { type ClusterFile, type PasswordReader, parseClusterFile } from './cluster-file.ts';
 import { fileBytesMax } from './yaml-values.ts';
 

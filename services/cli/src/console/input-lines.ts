@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 import { TextDecoder } from 'node:util';
-import { byteOrderMarkOf } from '@naru/config';
+import { byteOrderMarkOf } from '@naru/runtime/text';
 import { CommandError } from '../command.ts';
 
 /**

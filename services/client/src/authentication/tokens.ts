@@ -1,8 +1,8 @@
-import { decodeText } from '@naru/config';
 import { extensionsProblem, type SaslExtensions } from '@naru/kafka-protocol';
 import { NetworkError as ConnectionError, formatMs, type Runtime, within } from '@naru/runtime';
 import { RenewableTls, SslError } from '@naru/runtime/certificates';
 import { httpRequest, readBytes } from '@naru/runtime/node';
+import { decodeText } from '@naru/runtime/text';
 import { AuthenticationError, ConfigError, NetworkError } from '../errors.ts';
 import type { ClientLogger } from '../logger.ts';
 import type { TokenOrigin } from '../oauth-option.ts';

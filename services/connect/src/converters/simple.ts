@@ -1,6 +1,6 @@
 // Converters for a single string, number, boolean or byte array.
 import { serdes } from '@naru/client';
-import { byteOrderMarkOf } from '@naru/config';
+import { byteOrderMarkOf } from '@naru/runtime/text';
 import { type ConverterPlugin, converter } from '../api/converter.ts';
 import { DataError } from '../api/errors.ts';
 import { javaText } from '../data/java-text.ts';

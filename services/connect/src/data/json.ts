@@ -1,5 +1,7 @@
 // JSON without schemas. Unlike `JSON.parse` and `JSON.stringify`, these functions keep all digits of long numbers.
+
 import { reviveNumbers } from '@naru/config/exact-json';
+import { decodeText } from '@naru/runtime/text';
 import { DataError } from '../api/errors.ts';
 import { Decimal } from './decimal.ts';
 import { dateMsMax, isSameNumber, pathOf } from './physical.ts';
@@ -98,8 +100,8 @@ const mayHaveWholeDouble = /\d(?:\.0+|[eE]\+?\d+)\s*(?:[,\]}]|$)/;
  */
 export function pathsOfWholeDoubles(bytes: Buffer, paths: readonly string[]): string[] {
   if (!mayHaveWholeDouble.test(bytes.toString('latin1'))) return [];
-  // A byte-order mark or the id of a schema may precede the JSON.
-  const text = bytes.toString('utf8', bytes[0] === 0 ? 5 : 0).replace(/^\ufeff/, '');
+  // The id of a schema may precede the JSON.
+  const text = decodeText(bytes.subarray(bytes[0] === 0 ? 5 : 0), { encoding: 'UTF-8', isLossy: true });
   const mayMatter = ([, name]: RegExpMatchArray): boolean =>
     paths.some((path) => (name === undefined ? /^$|\[\]$/.test(path) : path.endsWith(name) || name.includes('\\')));
   if (![...text.matchAll(wholeDoubles)].some(mayMatter)) return [];

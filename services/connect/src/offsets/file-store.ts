@@ -1,6 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import { ConfigError } from '@naru/config';
 import type { Disk } from '@naru/runtime';
+import { decodeText } from '@naru/runtime/text';
 import { messageOf } from '../plugins/secrets.ts';
 import { coalesced, type OffsetStore, OffsetTable } from './store.ts';
 
@@ -45,7 +46,7 @@ function parse(path: string, bytes: Buffer): OffsetTable {
   }
   const table = new OffsetTable();
   try {
-    for (const [key, offset] of JSON.parse(new TextDecoder().decode(bytes).trim() || '[]')) {
+    for (const [key, offset] of JSON.parse(decodeText(bytes, { encoding: 'UTF-8' }).trim() || '[]')) {
       table.set(JSON.stringify(key), offset);
     }
   } catch (error) {

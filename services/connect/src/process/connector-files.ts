@@ -1,8 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   ConfigError,
-  decodeLatin1,
-  decodeUnicode,
+  decodeJavaFile,
   joinProblems,
   parseJsonText,
   parseProperties,
@@ -52,7 +51,7 @@ export function entriesOf(connectors: readonly NewConnector[], config: ConfigSta
 
 /** As in Kafka, a file has properties, a JSON object of settings, or the body of `POST /connectors`. */
 async function bodyOf(path: string, bytes: Uint8Array, worker: Worker): Promise<unknown> {
-  if (path.endsWith('.json') || (decodeUnicode(bytes) ?? decodeLatin1(bytes)).trimStart().startsWith('{')) {
+  if (path.endsWith('.json') || decodeJavaFile(bytes).text.trimStart().startsWith('{')) {
     const json = parseJsonText(bytes, 'the file');
     if (!isObject(json) || typeof json.config !== 'object') return { config: json };
     const outside = Object.keys(json).find((key) => /\.|^(topics?|transforms|predicates)$/.test(key));

@@ -86,7 +86,7 @@ export function structureOf(decoded: Decoded): unknown {
 export function problemOfText(bytes: Buffer, text: string, isJson: boolean): string | undefined {
   if (!isUtf8(bytes)) return 'the data is not valid UTF-8';
   try {
-    if (isJson && text.length <= decodedBytesMax) JSON.parse(text.replace(/^\ufeff/, ''));
+    if (isJson && text.length <= decodedBytesMax) parseJson(text);
     return undefined;
   } catch (error) {
     return `the data is not valid JSON: ${(error as Error).message}`;

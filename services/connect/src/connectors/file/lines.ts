@@ -1,6 +1,6 @@
 import { isAscii, isUtf8 } from 'node:buffer';
 import { crc32 } from 'node:zlib';
-import { byteOrderMarkOf } from '@naru/config';
+import { byteOrderMarkOf } from '@naru/runtime/text';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import { lineChecksum } from './line-checksum.ts';
 

@@ -34,8 +34,7 @@ export interface BodyRecord {
 export function recordsOf(body: string, config: PluginConfig<typeof bodySettings>): BodyRecord[] {
   const { 'http.body.format': format, 'http.records.pointer': pointer, 'http.key.pointer': keyPointer } = config;
   if (format === 'text') return [{ key: null, value: body }];
-  const text = body.replace(/^\uFEFF/, '');
-  return (format === 'lines' ? text.split('\n').filter((line) => line.trim() !== '') : [text])
+  return (format === 'lines' ? body.split('\n').filter((line) => line.trim() !== '') : [body])
     .flatMap((json) => valueAt(parseJson(json), pointer) ?? [])
     .map((value) => ({ key: keyPointer === '' ? null : valueAt(value, keyPointer), value }));
 }

@@ -1,4 +1,4 @@
-import { isUtf8 } from 'node:buffer';
+import { decodeText } from '@naru/runtime/text';
 import { converter } from '../../api/converter.ts';
 import { DataError } from '../../api/errors.ts';
 import { jsonText, parseJson } from '../../data/json.ts';
@@ -97,12 +97,13 @@ function readPayload({ schema, hasDecimals, read }: Reader, text: string): Schem
   return { schema, value: read(parseJson(text, hasDecimals)) };
 }
 
-/** Decodes UTF-8 without its byte-order mark. Invalid bytes are an error, because replacing them would change data. */
+/** Invalid bytes are an error, because replacing them would change data. */
 export function textOf(bytes: Buffer, start = 0, end = bytes.length): string {
-  const text = bytes.toString('utf8', start, end);
-  if (text.includes('\ufffd') && !isUtf8(bytes))
+  try {
+    return decodeText(end - start === bytes.length ? bytes : bytes.subarray(start, end), { encoding: 'UTF-8' });
+  } catch {
     throw new DataError('the bytes are not JSON, because they are not UTF-8');
-  return start === 0 && text.charCodeAt(0) === 0xfeff ? text.slice(1) : text;
+  }
 }
 
 const schemaLabel = '{"schema":';
