@@ -37,7 +37,7 @@ export const pureNodeModules = [
 ];
 
 /** The same for entries of packages. */
-export const pureEntries = ['@naru/runtime/text'];
+export const pureEntries = ['@naru/runtime/text', '@naru/runtime/units'];
 
 /** Folder or file → its layer. A file belongs to the innermost entry of the list. */
 export const layers: Readonly<Record<string, Layer>> = {

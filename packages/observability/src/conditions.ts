@@ -1,4 +1,5 @@
 import { untilNextTick } from '@naru/runtime';
+import { durationText } from '@naru/runtime/units';
 import type { Logger } from './logger.ts';
 import type { Labels, Metrics } from './metrics/index.ts';
 
@@ -208,13 +209,6 @@ export class Conditions<Name extends string = string> {
     logger[this.#table[name].severity === 'error' ? 'error' : 'warn']({ condition: name }, line);
     onNotice?.({ line, conditions: this.current });
   }
-}
-
-/** Formats a duration, for example `8 s`, `4 min` or `3 h`. */
-export function durationText(ms: number): string {
-  const seconds = Math.max(1, Math.round(ms / 1_000));
-  if (seconds < 120) return `${seconds} s`;
-  return seconds < 7_200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3_600)} h`;
 }
 
 /** Adds the series from which the alert of a condition follows. */

@@ -13,6 +13,7 @@ import {
   withKafkaNames,
 } from '@naru/config';
 import { codecProblem } from '@naru/record';
+import { parseIsoDuration } from '@naru/runtime/units';
 import { ConfigError } from './errors.ts';
 import { type OauthBearerProvider, oauthBearerSettings } from './oauth-option.ts';
 import {
@@ -529,21 +530,14 @@ function resetProblem(text: string): string | undefined {
 
 export function parseResetPolicy(text: string): ResetPolicy {
   if (text === 'latest' || text === 'earliest' || text === 'none') return { kind: text };
-  const match = /^by_duration:P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/.exec(text);
-  const parts = match?.slice(1).filter((part) => part !== undefined) ?? [];
-  if (match === null || parts.length === 0) {
+  const durationMs = parseIsoDuration(/^by_duration:(.*)$/.exec(text)?.[1] ?? '');
+  if (durationMs === undefined) {
     const wanted = 'latest, earliest, none or by_duration:<ISO 8601 duration, for example PT1H>';
     throw new ConfigError(
       `invalid value ${JSON.stringify(text)} for configuration 'auto.offset.reset': it must be ${wanted}`,
     );
   }
-  const [days, hours, minutes, seconds] = match.slice(1).map((part) => Number(part ?? 0)) as [
-    number,
-    number,
-    number,
-    number,
-  ];
-  return { kind: 'by-duration', durationMs: (((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1_000 };
+  return { kind: 'by-duration', durationMs };
 }
 
 /** Returns the level in the scale of the chosen codec. */

@@ -1,4 +1,4 @@
-import { durationText } from '@naru/observability';
+import { durationText } from '@naru/runtime/units';
 import type { BackupStore } from '../backup-core/backup-store.ts';
 import { unlessUnusable } from '../backup-core/document.ts';
 import type { ListedPoint } from '../backup-core/keys.ts';

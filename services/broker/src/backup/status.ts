@@ -1,5 +1,5 @@
-import { durationText } from '@naru/observability';
 import type { backup } from '@naru/rpc';
+import { durationText } from '@naru/runtime/units';
 import { kindOf, parseObjectKey, parsePointName } from '../backup-core/keys.ts';
 import { suspensionOf } from '../backup-core/ownership.ts';
 import type { BackupState } from '../metadata/backup-state.ts';

@@ -1,13 +1,8 @@
 import type { CoordinatorReach } from '@naru/coordinator-client';
-import {
-  type ConditionName,
-  Conditions,
-  type ConditionsOptions,
-  conditionTableOf,
-  durationText,
-} from '@naru/observability';
+import { type ConditionName, Conditions, type ConditionsOptions, conditionTableOf } from '@naru/observability';
 import type { Clock, TurnScheduler } from '@naru/runtime';
 import { groupBy } from '@naru/runtime';
+import { durationText } from '@naru/runtime/units';
 import type { Controller } from '../controller/controller.ts';
 import { compareLogs } from '../controller/core/log-comparison.ts';
 import type { DataDisks } from '../log/directories/data-disks.ts';

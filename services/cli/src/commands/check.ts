@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { parseDuration } from '@naru/runtime/units';
 import { bootstrapFlags } from '../bootstrap.ts';
 import { writeAtomically } from '../certificates/pem-file.ts';
 import { type Baseline, isEmpty, parseBaseline, recordBaseline } from '../check/baseline.ts';
@@ -11,7 +12,6 @@ import type { Probe } from '../check/observation.ts';
 import { type Command, CommandError } from '../command.ts';
 import { readPropertiesFile } from '../connection.ts';
 import { type FlagValues, parseFlags, rejectFlags, remark, UsageError } from '../flags.ts';
-import { parseDuration } from '../logs/since.ts';
 import { readTextFile } from '../text-file.ts';
 import { waitWhile } from '../waiting.ts';
 

@@ -1,3 +1,4 @@
+import { parseDuration } from '@naru/runtime/units';
 import { isHost } from '../certificates/request.ts';
 import { consentFlags, directoriesToGiveUp } from '../check/comparison.ts';
 import type { Command } from '../command.ts';
@@ -9,7 +10,6 @@ import { runInPod } from '../kubernetes/run-in-pod.ts';
 import { type SecretOptions, updateSecrets } from '../kubernetes/secrets.ts';
 import { startNodes, stopNodes } from '../kubernetes/stopped-nodes.ts';
 import type { Target } from '../kubernetes/waiting.ts';
-import { parseDuration } from '../logs/since.ts';
 
 const flags = {
   namespace: { kind: 'value', value: 'name', required: true, doc: 'The namespace of the cluster; also -n' },

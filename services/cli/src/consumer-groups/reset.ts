@@ -1,4 +1,5 @@
 import type { Admin, GroupOffset, ListedOffset, OffsetSpec, TopicPartition } from '@naru/client';
+import { parseIsoDuration } from '@naru/runtime/units';
 import { CommandError } from '../command.ts';
 import { describeTopics } from '../connection.ts';
 import { announceReset } from '../doctor/loss-notice.ts';
@@ -205,16 +206,10 @@ function datetimeOf(values: GroupValues): number {
   return time;
 }
 
-const secondMs = 1_000;
-const unitsMs = [86_400 * secondMs, 3_600 * secondMs, 60 * secondMs, secondMs];
-
 /** The timestamp that is `--by-duration` ago: an ISO 8601 duration from days to seconds, `P7D` or `PT1H30M`. */
 function durationAgo(values: GroupValues): number {
   const text = values['by-duration'] as string;
-  const match = /^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/.exec(text);
-  const numbers = match?.slice(1).map((digits) => (digits === undefined ? 0 : Number(digits)));
-  if (numbers === undefined || text === 'P' || text.endsWith('T')) {
-    throw new UsageError(`--by-duration must be of the form PnDTnHnMnS, not '${text}'`);
-  }
-  return Date.now() - numbers.reduce((sum, number, i) => sum + number * (unitsMs[i] as number), 0);
+  const durationMs = parseIsoDuration(text);
+  if (durationMs === undefined) throw new UsageError(`--by-duration must be of the form PnDTnHnMnS, not '${text}'`);
+  return Date.now() - durationMs;
 }

@@ -1,5 +1,5 @@
 import { type Admin, type BackupStatus, KafkaError, UnsupportedVersionError } from '@naru/client';
-import { durationText } from '@naru/observability';
+import { durationText } from '@naru/runtime/units';
 import type { Examination, Finding } from './finding.ts';
 
 /** Shows the age of the last complete point. The brokers report a condition if it is too old. */

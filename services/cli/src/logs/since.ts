@@ -1,14 +1,7 @@
+import { parseDuration } from '@naru/runtime/units';
 import { UsageError } from '../flags.ts';
 
-const unitMs: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-
 const time = /^\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:?\d\d)?)?$/;
-
-/** Returns the milliseconds of a text such as `10m`, or undefined for any other text. */
-export function parseDuration(text: string): number | undefined {
-  const [, count, unit = ''] = /^(\d+)([smhd])$/.exec(text) ?? [];
-  return count === undefined ? undefined : Number(count) * (unitMs[unit] as number);
-}
 
 /** Parses `10m` or a time. Without a zone the time is in UTC, as in the logs. */
 export function sinceMs(text: string | undefined, nowMs: number, flag = 'since'): number {

@@ -1,16 +1,12 @@
 import type { BrokerLoad, PlannedMove, RebalancePlan, RebalanceProgress, ReplicaCopy } from '@naru/client';
-import { durationText } from '@naru/observability';
+import { durationText, bytesText as sizeText } from '@naru/runtime/units';
 import { partitionName } from '../partitions.ts';
 import { tableLines } from '../table.ts';
 
 const movesShownMax = 20;
 const barWidth = 16;
-const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
 
-export function bytesText(bytes: number): string {
-  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  return `${(bytes / 1_024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
-}
+export const bytesText = (bytes: number): string => sizeText(bytes, 'binary');
 
 export function throttleText(throttle: number | undefined): string {
   return throttle === undefined || throttle === Infinity ? 'none' : `${bytesText(throttle)}/s for each broker`;

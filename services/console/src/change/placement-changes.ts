@@ -1,7 +1,7 @@
 import { isRebalancing, type RebalanceGoal } from '@naru/client';
 import { defaultRebalanceThrottle } from '@naru/client/internal';
 import { HttpError } from '@naru/http';
-import { bytesText } from '../api/bytes-text.ts';
+import { bytesText } from '@naru/runtime/units';
 import type { ApiRequest } from '../api-route.ts';
 import { movingPartitions, progressOf } from '../cluster/reassignments.ts';
 import { Fields } from '../fields.ts';

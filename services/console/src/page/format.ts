@@ -1,6 +1,6 @@
-import { bytesText } from '../api/bytes-text.ts';
+import { bytesText, durationText } from '@naru/runtime/units';
 
-export { bytesText };
+export { bytesText, durationText };
 
 // The first use of `Intl` loads locale data, so the formats that the first paint needs avoid it.
 const clockText = (time: Date): string => [time.getHours(), time.getMinutes(), time.getSeconds()].map(two).join(':');
@@ -32,13 +32,6 @@ export function exactTimeText(timeMs: number): string {
 
 function dateText(time: Date): string {
   return `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())}`;
-}
-
-export function durationText(durationMs: number): string {
-  const seconds = Math.max(0, Math.round(durationMs / 1_000));
-  if (seconds < 120) return `${seconds} s`;
-  if (seconds < 7_200) return `${Math.round(seconds / 60)} min`;
-  return seconds < 172_800 ? `${Math.round(seconds / 3_600)} h` : `${Math.round(seconds / 86_400)} days`;
 }
 
 let compact: Intl.NumberFormat | undefined;

@@ -1,3 +1,5 @@
+import { parseIsoDuration } from '@naru/runtime/units';
+
 export type ShareReset =
   | { readonly kind: 'earliest' | 'latest' }
   | { readonly kind: 'by-duration'; readonly durationMs: number };
@@ -25,11 +27,6 @@ export interface ShareSettings {
 /** Parses `share.auto.offset.reset`. Returns undefined for an invalid value. */
 export function parseShareReset(text: string): ShareReset | undefined {
   if (text === 'earliest' || text === 'latest') return { kind: text };
-  const match = /^by_duration:P(?=.)(?:(\d+)D)?(?:T(?=.)(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d*)?)S)?)?$/i.exec(text);
-  if (match === null) return undefined;
-  const totalMs = [86_400_000, 3_600_000, 60_000, 1_000].reduce(
-    (sum, ms, i) => sum + ms * Number(match[i + 1] ?? 0),
-    0,
-  );
-  return { kind: 'by-duration', durationMs: Math.min(Math.round(totalMs), Number.MAX_SAFE_INTEGER) };
+  const durationMs = parseIsoDuration(/^by_duration:(.*)$/i.exec(text)?.[1] ?? '');
+  return durationMs === undefined ? undefined : { kind: 'by-duration', durationMs };
 }

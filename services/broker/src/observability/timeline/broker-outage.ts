@@ -1,11 +1,5 @@
-import {
-  counted,
-  durationText,
-  type EntrySource,
-  type IsVisible,
-  Tally,
-  type TimelineEntry,
-} from './timeline-entry.ts';
+import { durationText } from '@naru/runtime/units';
+import { counted, type EntrySource, type IsVisible, Tally, type TimelineEntry } from './timeline-entry.ts';
 
 type StepKind =
   | 'stopping'
@@ -122,15 +116,15 @@ export class BrokerOutage implements EntrySource {
   #title(nowMs: number): string {
     const name = `Broker ${this.brokerId}`;
     if (this.#awaySinceMs !== undefined)
-      return `${name} has been offline for ${durationText(nowMs - this.#awaySinceMs)}`;
+      return `${name} has been offline for ${durationText(nowMs - this.#awaySinceMs, true)}`;
     if (this.#restarts > 1) return `${name} restarted ${this.#restarts} times`;
     if (this.#restarts === 1) {
-      const away = this.#awayMs === 0 ? '' : `, offline for ${durationText(this.#awayMs)}`;
+      const away = this.#awayMs === 0 ? '' : `, offline for ${durationText(this.#awayMs, true)}`;
       return `${name} restarted${away}`;
     }
     if (this.#isStart && this.#lapses === 0) return `${name} started`;
     if (this.#behind.size === 0 && this.#lapses === 0) return `${name} is stopping`;
-    const lasted = durationText((this.#endedMs ?? nowMs) - this.startedMs);
+    const lasted = durationText((this.#endedMs ?? nowMs) - this.startedMs, true);
     const often = this.#lapses > 1 ? ` ${this.#lapses} times` : '';
     return this.isOpen ? `${name} has been out of sync for ${lasted}` : `${name} fell behind${often}, for ${lasted}`;
   }

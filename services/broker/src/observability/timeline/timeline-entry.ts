@@ -52,11 +52,3 @@ export class Tally {
 export function counted(count: number, one: string, many: string = `${one}s`): string {
   return count === 1 ? `one ${one}` : `${count} ${many}`;
 }
-
-export function durationText(durationMs: number): string {
-  const seconds = Math.max(0, durationMs) / 1_000;
-  if (seconds < 10) return `${seconds.toFixed(1)} s`;
-  if (seconds < 120) return `${Math.round(seconds)} s`;
-  if (seconds < 7_200) return `${Math.round(seconds / 60)} min`;
-  return `${Math.round(seconds / 3_600)} h`;
-}
