@@ -1,6 +1,6 @@
 import assert from 'node:assert';
 import { subjectOf } from '@naru/runtime/certificates';
-import { readDer, tags } from '../../../packages/runtime/src/certificates/der.ts';
+import { readBer, tags } from '../../../packages/runtime/src/certificates/asn1.ts';
 import { decoded, type FuzzTarget } from '../target.ts';
 
 const names: readonly (readonly (readonly [oid: string, tag: number, value: string])[])[] = [
@@ -18,9 +18,8 @@ export const target: FuzzTarget = {
   check: (input) => {
     const subject = decoded(() => subjectOf(input), RangeError);
     if (subject === undefined) return false;
-    // Each value is either in the text or in the next one: nothing is read twice or left out.
-    const values = readDer(input);
-    assert.strictEqual(Buffer.concat(values.map(({ bytes }) => bytes)).length, input.length);
+    // The bytes after the certificate have no effect.
+    assert.strictEqual(subjectOf(readBer(input).bytes), subject);
     return true;
   },
 };

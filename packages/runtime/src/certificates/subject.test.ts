@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
+import { readOid } from './asn1.ts';
 import { CertificateAuthority } from './authority.ts';
-import { readOid } from './der.ts';
 import { subjectOf } from './subject.ts';
 
 /** A certificate from OpenSSL with two attributes in one relative distinguished name. Only its subject is read. */

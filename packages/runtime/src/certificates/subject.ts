@@ -1,4 +1,4 @@
-import { type DerValue, readDer, readOid, tags } from './der.ts';
+import { type BerValue, fieldOf, readBer, tags, typeOf } from './asn1.ts';
 
 /**
  * The attributes that RFC 2253 §2.3 writes by name. Any other attribute is written as its object identifier, with a
@@ -31,31 +31,23 @@ const textTags: ReadonlySet<number> = new Set([
  * and principal names are written for this format.
  */
 export function subjectOf(certificate: Buffer): string {
-  const fields = contentOf(contentOf(readDer(certificate)[0])[0]);
+  const body = fieldOf(readBer(certificate), 0);
   // An explicit version comes first, except in certificates of version 1.
-  const subject = fields[fields[0]?.tag === tags.context ? 5 : 4];
-  return contentOf(subject)
-    .map((names) => contentOf(names).map(attributeText).join('+'))
+  return fieldOf(body, fieldOf(body, 0).tag === tags.context ? 5 : 4)
+    .fields.map((names) => names.fields.map(attributeText).join('+'))
     .reverse()
     .join(',');
 }
 
-function contentOf(value: DerValue | undefined): DerValue[] {
-  if (value === undefined) throw new RangeError('not a certificate: a field is missing');
-  return readDer(value.content);
-}
-
-function attributeText(attribute: DerValue): string {
-  const [type, value] = contentOf(attribute);
-  if (type === undefined || value === undefined) throw new RangeError('not a certificate: an empty attribute');
-  const oid = readOid(type.content);
+function attributeText(attribute: BerValue): string {
+  const [oid, value] = [typeOf(attribute), fieldOf(attribute, 1)];
   const keyword = keywords[oid];
   const text = keyword === undefined ? undefined : textOf(value);
   return `${keyword ?? oid}=${text === undefined ? `#${value.bytes.toString('hex')}` : escapeText(text)}`;
 }
 
 /** Java decodes every string type as UTF-8, and the names in mapping rules and ACLs are written accordingly. */
-function textOf({ tag, content }: DerValue): string | undefined {
+function textOf({ tag, content }: BerValue): string | undefined {
   return textTags.has(tag) ? content.toString('utf8') : undefined;
 }
 

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { httpRequest } from '../node/http-request.ts';
 import { createNodeRuntime } from '../node/index.ts';
-import { type BerValue, readBer } from './formats/ber.ts';
+import { type BerValue, readBer } from './asn1.ts';
 import { RenewableTls } from './renewable-tls.ts';
 import { SslError, type SslValues } from './ssl-values.ts';
 

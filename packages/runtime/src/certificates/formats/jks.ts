@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { readBer } from './ber.ts';
+import { readBer } from '../asn1.ts';
 import { type Contents, merged, PasswordError } from './contents.ts';
 import { hashOf, utf16Of } from './password-encryption.ts';
 import { openKey } from './private-key.ts';

@@ -1,6 +1,5 @@
 import { createHash, pbkdf2Sync } from 'node:crypto';
-import { tags } from '../der.ts';
-import { type BerValue, fieldOf, octetsOf, readBer, typeOf } from './ber.ts';
+import { type BerValue, fieldOf, octetsOf, readBer, tags, typeOf } from '../asn1.ts';
 import { decipher, keyBytesOf } from './ciphers.ts';
 import { PasswordError, withAny } from './contents.ts';
 

@@ -11,8 +11,8 @@ const encryptionHeaders =
   /^Proc-Type:4,ENCRYPTEDDEK-Info:(?:((?:DES|RC2)[\w-]*),([\dA-F]{16})|([\w-]+),([\dA-F]{32}))/i;
 
 /**
- * PEM consists of ASCII characters, so the removal of all other bytes decodes UTF-8 and UTF-16 with or without a
- * byte-order mark. Environment variables and JSON often contain line breaks as `\n`.
+ * PEM consists of ASCII characters, so it needs no decoding: all other bytes are ignored, whichever tools have written
+ * the parts of a file. Environment variables and JSON often contain line breaks as `\n`.
  */
 export function asciiOf(bytes: Buffer): string {
   const text = Buffer.from(bytes.filter((byte) => byte > 0 && byte < 0x80)).toString('latin1');

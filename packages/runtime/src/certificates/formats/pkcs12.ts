@@ -1,6 +1,5 @@
 import { createHmac, X509Certificate } from 'node:crypto';
-import { tags } from '../der.ts';
-import { type BerValue, fieldOf, octetsOf, readBer, typeOf } from './ber.ts';
+import { type BerValue, fieldOf, octetsOf, readBer, tags, typeOf } from '../asn1.ts';
 import { type Contents, PasswordError, type StoredKey } from './contents.ts';
 import { countOf, decrypt, digestOf, hashOf, pbkdf2Key, pkcs12Key, pkcs12Secrets } from './password-encryption.ts';
 import { openKey } from './private-key.ts';

@@ -1,6 +1,5 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
-import { tags } from '../der.ts';
-import { type BerValue, fieldOf, octetsOf } from './ber.ts';
+import { type BerValue, fieldOf, octetsOf, tags } from '../asn1.ts';
 import { decipher, keyBytesOf } from './ciphers.ts';
 import { PasswordError } from './contents.ts';
 import { decrypt, hashOf, plaintextOf } from './password-encryption.ts';

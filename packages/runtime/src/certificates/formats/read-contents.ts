@@ -1,6 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { tags } from '../der.ts';
-import { type BerValue, fieldOf, readBer } from './ber.ts';
+import { type BerValue, fieldOf, readBer, tags } from '../asn1.ts';
 import { type Contents, merged, type StoredKey } from './contents.ts';
 import { isJks, readJks } from './jks.ts';
 import { asciiOf, type PemBlock, readPem } from './pem.ts';

@@ -1,4 +1,24 @@
-import { readOid } from '../der.ts';
+/** The tags of ASN.1 that certificates use (X.690). */
+export const tags = {
+  boolean: 0x01,
+  integer: 0x02,
+  bitString: 0x03,
+  octetString: 0x04,
+  oid: 0x06,
+  utf8: 0x0c,
+  printable: 0x13,
+  t61: 0x14,
+  ia5: 0x16,
+  utcTime: 0x17,
+  time: 0x18,
+  general: 0x1b,
+  universal: 0x1c,
+  bmp: 0x1e,
+  sequence: 0x30,
+  set: 0x31,
+  /** Context-specific and constructed, number 0. */
+  context: 0xa0,
+} as const;
 
 /**
  * An ASN.1 value in BER (X.690). Unlike DER, which certificates use, BER allows indefinite lengths and fragmented
@@ -58,4 +78,26 @@ export function octetsOf(value: BerValue): Buffer {
 /** Returns the object identifier with which a sequence begins. */
 export function typeOf(value: BerValue): string {
   return readOid(fieldOf(value, 0).content);
+}
+
+/** Longer than any object identifier in use. Identifiers that are based on a UUID have 20 bytes. */
+const oidBytesMax = 128;
+
+/**
+ * Returns the dotted form, such as `2.5.4.3`. The arithmetic is exact, because rounding could make two identifiers
+ * equal.
+ */
+export function readOid(content: Buffer): string {
+  if (content.length > oidBytesMax) throw new RangeError('not BER: an identifier is too long');
+  const numbers: bigint[] = [];
+  let value = 0n;
+  for (const byte of content) {
+    value = value * 128n + BigInt(byte & 0x7f);
+    if (byte >= 0x80) continue;
+    numbers.push(value);
+    value = 0n;
+  }
+  const [first = 0n, ...rest] = numbers;
+  const top = first < 80n ? first / 40n : 2n;
+  return [top, first - top * 40n, ...rest].join('.');
 }
