@@ -322,7 +322,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   'services/connect/src/converters': { packages: ['client', 'config', 'schema-registry'], within: ['api', 'data'] },
   'services/connect/src/connectors': {
     packages: ['client', 'config', 'runtime', 'http', 'record'],
-    within: ['api', 'data', 'converters'],
+    within: ['api', 'data', 'converters', 'earlier'],
     drivers: ['@aws-sdk/client-s3', 'hyparquet-writer', 'ioredis', 'mysql2', 'pg'],
     node: 'anything',
   },

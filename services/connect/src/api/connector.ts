@@ -56,7 +56,7 @@ export interface TaskContext<Config> {
   readonly client: Client;
   /** Sets a gauge of this task, which is exported as `naru_connect_task_NAME`. */
   gauge(name: string, value: number): void;
-  /** The warnings in the connector's status. Workers before 0.5.0 do not have them. */
+  /** The warnings in the connector's status. */
   readonly warnings?: Warnings;
 }
 

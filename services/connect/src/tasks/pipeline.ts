@@ -10,9 +10,9 @@ import type { Warnings } from '../api/warnings.ts';
 import { placeholderGuard } from '../connectors/unavailable-values.ts';
 import { keyValues } from '../data/key-values.ts';
 import type { SchemaAndValue } from '../data/schema.ts';
+import { withEarlierKeys } from '../earlier/key-forms.ts';
 import type { Part, Plan } from '../plugins/plan.ts';
 import { isUserCode } from '../plugins/user-code.ts';
-import { withEarlierKeys } from './earlier-keys.ts';
 import { copyOfRecord, noHeaders } from './own-copies.ts';
 import { converterGuard, withOwnInput } from './user-converters.ts';
 

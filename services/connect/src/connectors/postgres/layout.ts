@@ -94,12 +94,6 @@ export function whyUnobserved(old: Layout, next: Layout, mayHideWrites: boolean)
   return 'it was rewritten, by SET UNLOGGED or TRUNCATE, or harmlessly by VACUUM FULL or CLUSTER';
 }
 
-/** The offsets of 0.4.0 do not show whether a partition has been detached since they were stored. */
-export function whyUncertain(old: Layout, { hasAttachedPartition }: Definition): string | undefined {
-  if (old.links !== undefined || !hasAttachedPartition) return undefined;
-  return 'a partition may have changed while it was detached, which release 0.4.0 did not track';
-}
-
 const hasNewKey = (old: Layout, next: Layout): boolean =>
   String(old.key.map(({ number }) => number)) !== String(next.key.map(({ number }) => number));
 

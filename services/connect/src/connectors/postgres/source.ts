@@ -2,6 +2,7 @@ import { type SourceConnector, type SourceItem, source } from '../../api/connect
 import { ConnectError, RetriableError } from '../../api/errors.ts';
 import type { SourceFields } from '../../api/record.ts';
 import type { Warning } from '../../api/warnings.ts';
+import { isOffsetOfEarlierRelease, type Predecessor } from '../../earlier/capture-offsets.ts';
 import { type Capture, openCapture } from './capture.ts';
 import { refuseLosses } from './coverage.ts';
 import { GapError } from './gap.ts';
@@ -11,7 +12,6 @@ import { createPublication, ensureCatchAll, extendPublication } from './publicat
 import { obeyRequests } from './repair.ts';
 import { Roster } from './roster.ts';
 import { Rounds } from './rounds.ts';
-import { isOffsetOfEarlierRelease, type Predecessor } from './schema-format.ts';
 import { settings, unsupported } from './settings.ts';
 import { claimSlot, ensureSlot, gapAfter, idleSlot, refuseForeignSlot, watchSlot } from './slot.ts';
 import { slotStem } from './slot-name.ts';

@@ -1,11 +1,11 @@
 import { ConnectError } from '../../api/errors.ts';
 import type { SourceFields, SourcePosition } from '../../api/record.ts';
 import type { Repair, RepairCause } from '../../api/repairs.ts';
+import type { Inherited } from '../../earlier/capture-schemas.ts';
 import type { Capture } from './capture.ts';
 import { EarlyRows } from './early-rows.ts';
 import type { Layout } from './layout.ts';
 import type { RelationColumn } from './pgoutput.ts';
-import type { Inheritance } from './schema-format.ts';
 import type { SurveyedTable } from './survey.ts';
 import {
   assertTransition,
@@ -31,8 +31,7 @@ interface Memory {
   readonly truncateXid?: string;
   /** The columns of the last schema of values. */
   readonly fields?: readonly (readonly [name: string, isRequired: boolean])[];
-  /** Null if 0.3.0 has never captured the table, and undefined if that is not known. */
-  readonly inherited?: Inheritance | null | undefined;
+  readonly inherited?: Inherited;
   /** The last names of each renamed column by its number, the newest first. */
   readonly names?: Readonly<Record<number, readonly string[]>>;
   /** A digest of all that determines the partition of a row. */

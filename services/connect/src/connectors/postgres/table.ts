@@ -8,6 +8,7 @@ import { adjustedName, adjustedNamespace } from '../../data/name-adjustment.ts';
 import { placeholderOf } from '../../data/placeholder.ts';
 import type { Schema } from '../../data/schema.ts';
 import { type Fields, problemOf, setField } from '../../data/values.ts';
+import { chosenInheritance, configFor, earlierKeyField, formatWarnings } from '../../earlier/capture-schemas.ts';
 import { deletedHeader, unavailableHeader } from '../unavailable-values.ts';
 import type { Capture } from './capture.ts';
 import { readTypes } from './catalog.ts';
@@ -16,8 +17,7 @@ import { envelope, envelopeSchema, type Origin, sourceOf } from './envelope.ts';
 import { identityOf, positionOf, primaryKey, recordKey, type Versions } from './keys.ts';
 import { type Change, formatLsn, type Relation, type Tuple } from './pgoutput.ts';
 import { RowReader } from './reread.ts';
-import { configFor, earlierKeyField, inheritanceOf } from './schema-format.ts';
-import { type Config, customKeys, skips } from './settings.ts';
+import { customKeys, skips } from './settings.ts';
 import type { TableState } from './table-state.ts';
 import { type CatalogType, type ColumnType, columnType } from './types.ts';
 
@@ -71,9 +71,7 @@ export class CapturedTable {
 
   constructor(capture: Capture, state: TableState, versions: Versions, types: readonly CatalogType[]) {
     const { relation, current } = versions;
-    const release = capture.config['schema.format'];
-    const chosen = release === '0.3.0' ? inheritanceOf(capture.config, state.memory.inherited?.columns ?? []) : null;
-    const inherited = release === undefined ? state.memory.inherited : chosen;
+    const inherited = chosenInheritance(capture.config, state.memory.inherited);
     const config = configFor(capture.config, inherited);
     const primary = primaryKey(versions);
     const key = recordKey(relation, primary, config);
@@ -123,7 +121,8 @@ export class CapturedTable {
         return { ...column, default: value, isRequired: column.isRequired && canRequire };
       });
     this.#defineSchemas();
-    if (release === undefined && inherited !== null) this.#warnOfFormat(config, types);
+    const table = { name: state.name, memory: state.memory, key: this.#key, columns: this.#columns, types };
+    for (const warning of formatWarnings(capture.config, capture.moneyScale, table)) capture.warnOnce(warning);
     if (this.#isKeyKnown) this.#notePlacement();
     else state.invalidate('its primary key was altered');
   }
@@ -158,34 +157,6 @@ export class CapturedTable {
     if ((state.memory.placement ?? placement) !== placement)
       state.invalidate('its keys have another schema, which can move rows to other partitions');
     state.remember({ placement });
-  }
-
-  /** Warns if the choice between the schemas of 0.3.0 and the current ones matters for this table. */
-  #warnOfFormat(applied: Config, types: readonly CatalogType[]): void {
-    const { config, moneyScale, warnOnce } = this.#capture;
-    const { name: table, memory } = this.state;
-    const columns = memory.inherited ? this.#columns : this.#key;
-    const effects = {
-      'schema.name.adjustment.mode':
-        adjustedNamespace(memory.topic, config['schema.name.adjustment.mode']) !== memory.topic,
-      'field.name.adjustment.mode': columns.some(
-        ({ name }) => adjustedName(name, config['field.name.adjustment.mode']) !== name,
-      ),
-      'money.fraction.digits':
-        (config['money.fraction.digits'] ?? moneyScale) !== moneyScale &&
-        columns.some(({ index }) => types[index]?.name === 'money'),
-    };
-    const effective = (Object.keys(effects) as (keyof typeof effects)[]).filter((name) => effects[name]);
-    for (const name of effective.filter((one) => applied[one] !== config[one]))
-      warnOnce(
-        `${name} is not applied to ${table}, so that its keys keep the partitions that 0.3.0 gave them: ` +
-          'set schema.format=0.3.0 to confirm this, or 0.4.0 to apply it',
-      );
-    if (!memory.inherited && columns.some(({ schema }) => effective.length > 0 || schema.parameters?.varying))
-      warnOnce(
-        `the keys of ${table} have another schema than in 0.3.0, so records of that release may be in other ` +
-          'partitions: set schema.format=0.4.0 to confirm this, or 0.3.0 to return to those partitions',
-      );
   }
 
   /**

@@ -3,10 +3,10 @@ import { DataError, RetriableError } from '../../../api/errors.ts';
 import { CopyError } from '../../../api/keyed-sink.ts';
 import type { LossHandler } from '../../../data/loss.ts';
 import type { TimeZone } from '../../../data/time-zone.ts';
+import type { ColumnFormats } from '../../../earlier/column-formats.ts';
+import { inMicroseconds } from '../../../earlier/sql-formats.ts';
 import { type Database, findColumn, primaryKeyOf, quoteTable, type TableColumn } from '../database.ts';
 import type { Cell } from './cells.ts';
-import type { ColumnFormats } from './column-formats.ts';
-import { earlierFormat, inMicroseconds } from './earlier-formats.ts';
 import { fit } from './fit.ts';
 import { finerFraction, Misfit, type Scope } from './misfit.ts';
 import { foldedTable, mismatchOf, type Row } from './rows.ts';
@@ -61,9 +61,6 @@ const addSchemas = 'set value.converter.schemas.enable=true for the source and f
 
 const utcNames = /^(?:(?:Etc\/)?(?:UTC|UCT|GMT|Zulu|Universal)|\+00:00)$/i;
 
-/** A value that has a single format in this type has one in every type, so its column need not be looked up. */
-const anyText = { kind: 'string' } as const;
-
 /** Creates and widens tables. An instance serves one batch, so that it notices the changes that others make. */
 export class Tables {
   /** The number of changes to existing tables. Each outdates the parameters of the rows before it. */
@@ -107,12 +104,9 @@ export class Tables {
     if (inspection) await inspection;
     if (row.isKeyless && primaryKeyOf(columns).some(({ name }) => findColumn(row.cells, name)))
       throw new DataError(`the record has no key, which pk.mode=record_key needs for the primary key of ${table}`);
-    for (const { name, encoding, given } of all) {
-      if (given === null || !encoding || !earlierFormat(encoding, anyText, dialect)) continue;
-      const column = findColumn(columns, name);
-      const format = column && earlierFormat(encoding, column.type, dialect);
-      if (!format || formats.isEarlier(table, column, format) !== undefined) continue;
-      await formats.examine(this.#database, { table, column, columns, format, pending });
+    for (const cell of all) {
+      const question = formats.questionOf(table, columns, cell, dialect);
+      if (question) await formats.examine(this.#database, question, pending);
     }
     try {
       const sql = this.#place(table, columns, row, all);
@@ -258,8 +252,7 @@ export class Tables {
       onLoss(`${place()} would receive a date or a time as a number without its unit: change the column`);
     const zoning = scope.isEvent && column.type.kind === 'timestamp' && this.#checkZone(table, cell, column);
     if (zoning) return zoning;
-    const format = earlierFormat(cell.encoding!, column.type, this.#database.dialect);
-    const fitting = format && formats.isEarlier(table, column, format) ? format.fit : fit;
+    const fitting = formats.fitOf(table, column, cell, this.#database.dialect) ?? fit;
     try {
       cell.value = fitting(cell.given, cell.encoding!, column.type, scope);
     } catch (error) {

@@ -1,22 +1,24 @@
-import { ConnectError, RetriableError } from '../../../api/errors.ts';
-import { type Database, quoteTable, type TableColumn } from '../database.ts';
-import { type EarlierFormat, storedBytes } from './earlier-formats.ts';
-import type { Row } from './rows.ts';
-import type { Config } from './settings.ts';
+import { ConnectError, RetriableError } from '../api/errors.ts';
+import { type Database, type Dialect, findColumn, quoteTable, type TableColumn } from '../connectors/sql/database.ts';
+import type { Cell } from '../connectors/sql/sink/cells.ts';
+import type { Fit } from '../connectors/sql/sink/misfit.ts';
+import type { Row } from '../connectors/sql/sink/rows.ts';
+import type { Config } from '../connectors/sql/sink/settings.ts';
+import { type EarlierFormat, earlierFormat, storedBytes } from './sql-formats.ts';
 
 /** The number of values that are read at each end of a table. */
 const sampleSize = 500;
 /** Only the start of a value is matched, which bounds the time of a pattern. */
 const prefixLength = 200;
+/** A value that has a single format in this type has one in every type, so its column need not be looked up. */
+const anyText = { kind: 'string' } as const;
 
 /** A column that could have either format. */
-export interface Question {
+interface Question {
   readonly table: string;
   readonly column: TableColumn;
   readonly columns: readonly TableColumn[];
   readonly format: EarlierFormat;
-  /** The earlier rows of the batch, which are not yet in their tables. */
-  readonly pending: readonly Row[];
 }
 
 /** Finds out from the stored values which columns have the format of 0.3.0. A task reads each column once. */
@@ -29,13 +31,25 @@ export class ColumnFormats {
     this.#setting = config['column.format'];
   }
 
-  /** Returns undefined for a column that has not been examined. */
-  isEarlier(table: string, column: TableColumn, format: EarlierFormat): boolean | undefined {
-    return this.#setting !== '0.4.0' && this.#answers.get(keyOf(table, column, format));
+  /** Returns what `examine` must find out before the cell is written, if anything. */
+  questionOf(table: string, columns: readonly TableColumn[], cell: Cell, dialect: Dialect): Question | undefined {
+    const { name, encoding, given } = cell;
+    if (this.#setting === '0.4.0' || given === null || !encoding || !earlierFormat(encoding, anyText, dialect))
+      return undefined;
+    const column = findColumn(columns, name);
+    const format = column && earlierFormat(encoding, column.type, dialect);
+    return format && !this.#answers.has(keyOf(table, column, format)) ? { table, column, columns, format } : undefined;
   }
 
-  async examine(database: Database, question: Question): Promise<void> {
-    const { table, column, format, pending } = question;
+  /** Returns undefined if the column has the current format. */
+  fitOf(table: string, column: TableColumn, { encoding }: Cell, dialect: Dialect): Fit | undefined {
+    const format = earlierFormat(encoding!, column.type, dialect);
+    return format && this.#answers.get(keyOf(table, column, format)) ? format.fit : undefined;
+  }
+
+  /** `pending` has the preceding rows of the batch, which are not yet in their tables. */
+  async examine(database: Database, question: Question, pending: readonly Row[]): Promise<void> {
+    const { table, column, format } = question;
     const key = keyOf(table, column, format);
     const stored = await sample(database, question).catch((error: Error) => {
       // Neither a missing privilege nor a query that always times out may stop a sink that can write.

@@ -1,13 +1,14 @@
 // Release 0.3.0 stored the physical value of each logical type that it did not know, and knew none of Debezium's types
 // in Protobuf. A column of text or JSON, and any column of SQLite, can hold that format as well as the current one.
-import { protobufNames } from '../../../converters/protobuf/schema.ts';
-import { logicalTypes, type Schema } from '../../../data/schema.ts';
-import { type LogicalId, logical, logicalIdOf } from '../../../data/types.ts';
-import { byIdentity } from '../../../data/values.ts';
-import type { ColumnType, Dialect } from '../database.ts';
-import { type Encoding, encodingOf } from './cells.ts';
-import { fit } from './fit.ts';
-import type { Fit } from './misfit.ts';
+
+import type { ColumnType, Dialect } from '../connectors/sql/database.ts';
+import { type Encoding, encodingOf } from '../connectors/sql/sink/cells.ts';
+import { fit } from '../connectors/sql/sink/fit.ts';
+import type { Fit } from '../connectors/sql/sink/misfit.ts';
+import { protobufNames } from '../converters/protobuf/schema.ts';
+import { logicalTypes, type Schema } from '../data/schema.ts';
+import { type LogicalId, logical, logicalIdOf } from '../data/types.ts';
+import { byIdentity } from '../data/values.ts';
 
 /** Recognize the text of a stored value, or of an array of them. A text that matches both is in the current format. */
 interface Patterns {
