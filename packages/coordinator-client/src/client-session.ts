@@ -94,7 +94,7 @@ class ClientSession implements CoordinatorSession {
     this.#servers = new ServerList(options.servers, runtime.random);
     this.#known = options.known ?? new KnownQuorum();
     this.#followMembers();
-    // Coordinators of earlier releases ignore the generation, but reject a zxid that they have not reached.
+    // A coordinator rejects a zxid that it has not reached, and therefore a later generation.
     this.#lastZxid = this.#known.generation;
     this.#witnessedZxid = options.witnessedZxid;
     if (options.watchesElections) {

@@ -18,7 +18,7 @@ export function parseAddress(text: string): Address {
 const hintsInRowMax = 3;
 
 interface Leader {
-  /** 0 if unknown, because a coordinator of an earlier release does not send the id. */
+  /** 0 if unknown. */
   readonly id: number;
   readonly address: Address;
 }

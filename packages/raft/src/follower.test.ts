@@ -22,12 +22,3 @@ test('a snapshot of entries that the follower has commits them, and keeps the la
   node.step({ kind: 'snapshot', ...fromLeader, snapshot: { index: 2, term: 2, configuration } });
   expect([node.commitIndex, node.logEnd.index, node.ready().snapshot]).toEqual([2, 3, undefined]);
 });
-
-test('a leader of a release without confirmations confirms a follower by a committed entry of its own term', () => {
-  const node = follower();
-  const standingAfter = (commit: number) => {
-    node.step({ kind: 'heartbeat', ...fromLeader, commit, readContext: 0 });
-    return node.standing;
-  };
-  expect([1, 2].map(standingAfter)).toEqual(['unconfirmed', 'confirmed']);
-});

@@ -60,11 +60,6 @@ function rejectAppend(core: RaftCore, request: AppendRequest): void {
 export function handleHeartbeat(core: RaftCore, heartbeat: Heartbeat): void {
   follow(core, heartbeat.from);
   acceptView(core, heartbeat);
-  if (heartbeat.sender === undefined && heartbeat.commit > core.log.lastIndex) {
-    // A leader of an earlier release never resends acknowledged entries. A new term resets its replication progress.
-    core.becomeFollower(core.term + 1, 0);
-    return;
-  }
   // The leader may rely on acknowledgements of entries that this disk has lost, and older entries may be in their
   // place. An entry of the leader's own term proves that the logs match up to it (row 70).
   if (core.log.matches(heartbeat.commit, core.term)) core.log.commitTo(heartbeat.commit);

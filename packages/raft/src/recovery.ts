@@ -1,6 +1,6 @@
 import type { RaftCore } from './core.ts';
 import type { Progress } from './progress.ts';
-import { hasQuorum, membersOf, reliableQuorumValue } from './quorum.ts';
+import { hasQuorum, reliableQuorumValue } from './quorum.ts';
 import type {
   AppendRequest,
   AppendResponse,
@@ -12,7 +12,7 @@ import type {
   Sender,
   Term,
 } from './types.ts';
-import { emptyView, isConfirmedIn, newerView, newestView, openView, withMember } from './view.ts';
+import { emptyView, isConfirmedIn, newerView, newestView, withMember } from './view.ts';
 
 /**
  * Recovery from a disk that has lost votes or entries (row 70).
@@ -28,11 +28,11 @@ import { emptyView, isConfirmedIn, newerView, newestView, openView, withMember }
  * 3. The node acknowledges the log as it was in step 1, which contains every entry that the node may have lost.
  */
 
-/** A sender that does not take part in recovery: a node of an earlier release. */
-const earlierRelease: Sender = { incarnation: 0, standing: 'confirmed' };
+/** A sender that does not take part in recovery, as in the Raft paper. */
+const trustedSender: Sender = { incarnation: 0, standing: 'confirmed' };
 
 export function senderOf(message: Message): Sender {
-  return message.sender ?? earlierRelease;
+  return message.sender ?? trustedSender;
 }
 
 /**
@@ -128,24 +128,17 @@ export function confirmRecovered(core: RaftCore): boolean {
 /** Called on a follower for every heartbeat and append. */
 export function acceptView(core: RaftCore, { sender }: AppendRequest | Heartbeat): void {
   if (core.incarnation === 0) return;
-  core.view = sender?.view ? newerView(core.view, sender.view) : openView(core.term, membersOf(core.log.configuration));
+  core.view = newerView(core.view, sender?.view);
   if (core.standing === 'confirmed' && !isConfirmedIn(core.view, core.id, core.self)) core.standing = 'unconfirmed';
 }
 
 /** Called on a follower for every heartbeat. */
 export function acceptConfirmation(core: RaftCore, heartbeat: Heartbeat): void {
-  if (core.standing === 'confirmed' || !confirms(core, heartbeat)) return;
+  const member = core.view.members.get(core.id);
+  if (core.standing === 'confirmed' || !member?.isConfirmed || member.incarnation !== core.incarnation) return;
   core.standing = 'confirmed';
   // The vote of this term may be among the lost data, and it must not be given to a second candidate.
   if (core.vote === 0) core.vote = heartbeat.from;
-}
-
-function confirms(core: RaftCore, heartbeat: Heartbeat): boolean {
-  // The first releases send no confirmations. The best available evidence is a committed entry of the leader's term.
-  if (heartbeat.sender === undefined) return core.log.matches(heartbeat.commit, core.term);
-  if (heartbeat.sender.view === undefined) return heartbeat.confirms === core.incarnation;
-  const member = core.view.members.get(core.id);
-  return member?.isConfirmed === true && member.incarnation === core.incarnation;
 }
 
 /**

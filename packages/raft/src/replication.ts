@@ -153,8 +153,7 @@ export function broadcastHeartbeat(core: RaftCore): void {
     if (to === from) continue;
     // Never beyond the follower's match index: it can commit only entries that it is known to hold.
     const commit = Math.min(progress.match, log.commit);
-    const confirms = progress.recovery === undefined ? progress.incarnation : 0;
-    core.send({ kind: 'heartbeat', from, to, term, commit, readContext: core.reads.round, confirms });
+    core.send({ kind: 'heartbeat', from, to, term, commit, readContext: core.reads.round });
   }
 }
 

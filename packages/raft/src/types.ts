@@ -73,7 +73,7 @@ export interface Sender {
   /** A positive number that differs at each start of the node. */
   readonly incarnation: number;
   readonly standing: Standing;
-  /** The newest view that the sender has. Absent if it runs a release before 0.9.0. */
+  /** The newest view that the sender has. Absent if it does not take part in recovery. */
   readonly view?: View;
 }
 
@@ -125,8 +125,6 @@ export interface Heartbeat extends Addressed {
   readonly kind: 'heartbeat';
   readonly commit: LogIndex;
   readonly readContext: number;
-  /** The incarnation of the receiver that the leader has confirmed, for receivers that do not read views. */
-  readonly confirms?: number;
 }
 
 export interface HeartbeatResponse extends Addressed {

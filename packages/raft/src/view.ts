@@ -1,4 +1,4 @@
-import type { NodeId, Sender, Term, View, ViewMember } from './types.ts';
+import type { NodeId, Sender, View, ViewMember } from './types.ts';
 
 /**
  * Which process is each member (row 70).
@@ -8,16 +8,10 @@ import type { NodeId, Sender, Term, View, ViewMember } from './types.ts';
  * view. Every majority that includes the old process then has a voter that knows better.
  */
 
-/** In place of an incarnation: a leader of an earlier release, which keeps no view, may have confirmed any. */
+/** Stands for any incarnation. A view can inherit it from a coordinator of 0.9, which could follow an older leader. */
 const anyIncarnation = 0;
 
 export const emptyView: View = { term: 0, version: 0, members: new Map() };
-
-/** What a follower knows under a leader of an earlier release. */
-export function openView(term: Term, members: readonly NodeId[]): View {
-  const member = { incarnation: anyIncarnation, isConfirmed: true };
-  return { term, version: 0, members: new Map(members.map((id) => [id, member])) };
-}
 
 /** The next version of a leader's view. */
 export function withMember({ term, version, members }: View, id: NodeId, member: ViewMember): View {
@@ -33,7 +27,7 @@ export function newestView(senders: Iterable<Sender>): View {
   return [...senders].reduce((known, { view }) => newerView(known, view), emptyView);
 }
 
-/** A sender of an earlier release is taken at its word, because the view may have missed its confirmation. */
+/** A sender without a view does not take part in recovery, and is taken at its word. */
 export function isConfirmedIn(view: View, id: NodeId, sender: Sender): boolean {
   if (sender.standing !== 'confirmed') return false;
   const member = view.members.get(id);

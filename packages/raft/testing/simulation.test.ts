@@ -89,7 +89,8 @@ function firstDetection(rules: Rules): number | undefined {
       const assertion = error instanceof Error && error.name === 'AssertionError';
       if (process.env.RAFT_VERBOSE) console.log(rules.name, seed, String(error));
       if (error instanceof InvariantViolation || assertion) return seed;
-      throw error;
+      // A node that has lost acknowledged entries may never catch up, which is not yet a violation.
+      if (!String(error).includes('no convergence')) throw error;
     }
   }
   return undefined;

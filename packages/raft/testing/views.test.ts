@@ -12,8 +12,6 @@ class Stage {
   readonly #voters: NodeId[];
   readonly #network: Envelope[] = [];
   #machines = 0;
-  /** Applied to every message on its way. */
-  rewrite = (message: Message): Message => message;
 
   constructor(size: number) {
     this.#voters = Array.from({ length: size }, (_, at) => at + 1);
@@ -40,8 +38,7 @@ class Stage {
     while (this.#network.length > 0 || nodes.some(({ writing }) => writing)) {
       for (const node of nodes) node.finishWrite();
       for (const { message, chain } of this.#network.splice(0)) {
-        if (!isLost(message))
-          nodes.find(({ id }) => id === message.to)?.receive({ message: this.rewrite(message), chain });
+        if (!isLost(message)) nodes.find(({ id }) => id === message.to)?.receive({ message, chain });
       }
     }
   }
@@ -152,16 +149,4 @@ describe('row 70: the old process of node 1 still runs', () => {
     stage.settle([replacement, n2]);
     expect(raftOf(replacement).role).toBe('candidate');
   });
-});
-
-test('after a leader without views, its successor commits at once with a node that has not voted', () => {
-  const stage = new Stage(3);
-  const [n1, n2, earlier] = [stage.start(1), stage.start(2), stage.start(3)];
-  stage.rewrite = (message) => {
-    const { view: _, ...sender } = message.sender as NonNullable<Message['sender']>;
-    return message.from === 3 ? { ...message, sender } : message;
-  };
-  stage.elect([earlier, n1, n2]);
-  expect(stage.elect([n1, earlier], ({ from, kind }) => from === 3 && !kind.includes('vote'))).toBe(true);
-  expect(stage.write([n1, n2])).toBe(true);
 });

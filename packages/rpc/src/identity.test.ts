@@ -22,7 +22,7 @@ describe.each(['built-in', 'grpc-js'] as const)('on the sockets of %s', (transpo
     await expect(connectToPeer(rpc, await serve(), { ...self, ...expected })).rejects.toThrow(message);
   });
 
-  test('a node of an earlier release is accepted', async () => {
+  test('a peer that rejects the call, as a proxy may, is accepted', async () => {
     expect((await connectToPeer(rpc, await serve([]), self)).closed).toBe(false);
   });
 

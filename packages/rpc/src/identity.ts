@@ -37,8 +37,7 @@ function differs<Id>(a: Id | undefined, b: Id | undefined): boolean {
 const noResponse: readonly StatusCode[] = ['unavailable', 'deadline-exceeded', 'cancelled'];
 
 /**
- * Throws `WrongPeerError`. Returns false if the peer cannot be asked, because it runs an earlier release or a proxy
- * rejects the call.
+ * Throws `WrongPeerError`. Returns false if the peer cannot be asked, because a proxy rejects the call.
  */
 export async function verifyPeer(channel: RpcChannel, expected: NodeIdentity, timeoutMs: number): Promise<boolean> {
   const response = await channel.call(identityMethods.verify, expected, { timeoutMs }).catch((error: unknown) => {

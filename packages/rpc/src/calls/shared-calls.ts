@@ -20,7 +20,7 @@ interface OpenCall {
 
 /**
  * Sends all calls over one stream, because opening and closing an HTTP/2 stream takes longer than most calls. If the
- * server rejects the shared stream, as earlier releases and the grpc-js transport do, each call uses its own stream.
+ * server rejects the shared stream, as the grpc-js transport does, each call uses its own stream.
  */
 export class SharedCalls {
   readonly #open: () => RpcStream<CallRequest, CallResponse>;

@@ -87,8 +87,7 @@ function votersText({ members }: Running): string {
 
 /**
  * Replaces the state of a stopped coordinator with a copy from the others: removes it from the quorum, quarantines its
- * files, runs it as a learner and promotes it. A coordinator also repairs damaged files by itself (row 70), but this
- * procedure is safe while coordinators of earlier releases are in the quorum. After a failure it can be repeated.
+ * files, runs it as a learner and promotes it. After a failure it can be repeated.
  */
 export async function replaceCoordinator(client: QuorumClient): Promise<void> {
   const { self, report, runtime } = client;

@@ -96,7 +96,7 @@ export async function installGeneration(
   await install(client, local, generation, state);
 }
 
-/** A leader of an earlier release does not report the cluster id. */
+/** A leader that has not applied its log yet reports no cluster id. A session waits for that. */
 async function hasMetadata(client: QuorumClient): Promise<boolean> {
   return (await client.withSession((session) => session.exists(clusterIdPath))) !== undefined;
 }

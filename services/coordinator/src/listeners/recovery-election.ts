@@ -57,7 +57,7 @@ export class RecoveryElection {
     const { logEnd } = this.#log.status();
     const session = this.#machine.tree.sessions.get(sessionId);
     if (lastTerm > logEnd.term || Math.max(lastZxid, witnessedZxid) > logEnd.index) this.#isBehind = true;
-    // A client of an earlier release reports no term, and an index alone does not identify an entry.
+    // Without a term, an index does not identify an entry.
     else if (lastTerm > 0 && session !== undefined && Buffer.compare(session.password, password) === 0) {
       this.#reportedMs.set(sessionId, this.#runtime.clock.monotonicMs());
     }

@@ -242,7 +242,7 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
     const problem = writeProblem(request.steps);
     const refusal = this.#services.roles.refuseWrite(this.#peer, request.steps);
     if (problem !== undefined) slot.response = this.#failure(xid, 'limit-exceeded', problem);
-    // Clients of earlier releases have no error code for a missing permission, and would retry the write.
+    // The protocol has no error code for a missing permission, and a client retries after an unknown one.
     else if (refusal !== undefined) slot.response = this.#failure(xid, 'invalid-path', refusal);
     else {
       const { clock, machine } = this.#services;

@@ -45,7 +45,6 @@ export function emptyWireMessage(from: NodeId, to: NodeId, term: number): quorum
     snapshot: undefined,
     standing: quorum.RaftMessage_Standing.STANDING_UNSPECIFIED,
     incarnation: 0,
-    confirms: 0,
   };
 }
 
@@ -86,7 +85,6 @@ export function toWire(message: PlainMessage): quorum.RaftMessage {
       return wire;
     case 'heartbeat':
       wire.kind = wireKinds.KIND_HEARTBEAT;
-      wire.confirms = message.confirms ?? 0;
       wire.commit = message.commit;
       wire.readContext = message.readContext;
       return wire;
@@ -102,7 +100,7 @@ export function toWire(message: PlainMessage): quorum.RaftMessage {
 
 /** Undefined for messages that no correct node sends. The caller then ends the stream. */
 export function fromWire(wire: quorum.RaftMessage): PlainMessage | undefined {
-  const { from, to, term, index, logTerm, reject, readContext, incarnation, confirms } = wire;
+  const { from, to, term, index, logTerm, reject, readContext, incarnation } = wire;
   if (![from, to, term, index, logTerm, wire.commit].every(isCount) || from === 0 || term === 0) return undefined;
   const view = wire.view && { view: viewFromWire(wire.view) };
   const sender = { incarnation, standing: standingOf.get(wire.standing) ?? 'unconfirmed', ...view };
@@ -134,13 +132,7 @@ export function fromWire(wire: quorum.RaftMessage): PlainMessage | undefined {
       return { kind: 'append-response', ...addressed, index, reject, rejectHintIndex, rejectHintTerm };
     }
     case wireKinds.KIND_HEARTBEAT:
-      return {
-        kind: 'heartbeat',
-        ...addressed,
-        commit: wire.commit,
-        readContext,
-        ...(confirms === 0 ? {} : { confirms }),
-      };
+      return { kind: 'heartbeat', ...addressed, commit: wire.commit, readContext };
     case wireKinds.KIND_HEARTBEAT_RESPONSE:
       return { kind: 'heartbeat-response', ...addressed, readContext };
     case wireKinds.KIND_TIMEOUT_NOW:

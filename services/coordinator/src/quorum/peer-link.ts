@@ -81,9 +81,14 @@ export class PeerLink {
     return this.#stream !== undefined;
   }
 
-  /** The reason why the last connection attempt failed, or undefined if it succeeded. */
+  /** The reason why the last connection attempt failed or its peer is unusable. Otherwise undefined. */
   get failure(): string | undefined {
     return this.#failure;
+  }
+
+  /** Lasts until the next connection, which may reach another process. */
+  markUnusable(reason: string): void {
+    this.#failure = reason;
   }
 
   send(message: Message, pace?: quorum.Pace): void {

@@ -21,11 +21,16 @@ export interface PeerServerOptions {
   /** Whether another process is the member that `message` claims to be from. The sender is then told so. */
   isFromDuplicate(message: Message): boolean;
   onSnapshot(snapshot: ReceivedSnapshot): void;
+  /** A message was rejected because of the release of its sender. */
+  onUnsupported(node: NodeId, reason: string): void;
   /** The stream from a peer has ended. */
   onLost(node: NodeId): void;
 }
 
 type IncomingStream = RpcStream<quorum.RaftEnvelopeAck, quorum.RaftEnvelope>;
+
+const upgradeStep =
+  'runs a release before 0.9.0; upgrade all nodes to 0.9.1 first, or stop the whole cluster for the upgrade';
 
 /**
  * Receives messages from the other coordinators. Checks that each message is from this cluster and for this node before
@@ -92,10 +97,19 @@ function deliver(
   }
   const message = fromWire(wire);
   if (message === undefined) return new RpcError('invalid-argument', 'malformed Raft message');
+  if (lacksView(message)) {
+    options.onUnsupported(message.from, `it ${upgradeStep}`);
+    return new RpcError('permission-denied', `coordinator ${message.from} ${upgradeStep}`);
+  }
   // Ordinary responses would reach the other process.
   if (options.isFromDuplicate(message)) incoming.send({ isDuplicate: true });
   options.onMessage(message, envelope.pace);
   return undefined;
+}
+
+/** Recovery needs the view of every voter. Only the pings between followers (slow-voters.ts) do not come from Raft. */
+function lacksView({ kind, sender }: Message): boolean {
+  return sender === undefined ? kind !== 'heartbeat-response' : sender.view === undefined;
 }
 
 function envelopeProblem(options: PeerServerOptions, envelope: quorum.RaftEnvelope): RpcError | undefined {

@@ -91,6 +91,7 @@ export class Peers {
       onMessage: (message, pace) => this.#receive(message, pace),
       isFromDuplicate: (message) => this.#duplicates.isFromDuplicate(message),
       onSnapshot: (received) => receiveSnapshot(received),
+      onUnsupported: (peer, reason) => this.#links.get(peer)?.markUnusable(reason),
     });
     const identity = identityService(() => this.#identityOf(nodeId));
     this.#server = await rpc.serve(address, [service, identity, ...this.#options.services], listening);

@@ -112,7 +112,7 @@ export class SlowVoters {
     const { role, leader, term, configuration } = this.#raft;
     if (!this.#probesFollowers || role !== 'follower' || leader === 0) return;
     for (const to of configuration.voters) {
-      // In every release, only the leader of the term acts on this message.
+      // Only the leader of the term acts on this message.
       if (to !== from && to !== leader) send({ kind: 'heartbeat-response', from, to, term, readContext: 0 });
     }
   }

@@ -258,7 +258,7 @@ export interface BrokerMetadata {
   port: number;
   rack: string;
   brokerEpoch: number;
-  /** Equal for the brokers of one machine. Absent before release 0.5.0. */
+  /** Equal for the brokers of one machine. */
   hostId?: string | undefined;
 }
 
@@ -657,7 +657,7 @@ export interface LogDir {
   path: string;
   errorCode: number;
   replicas: LogDirReplica[];
-  /** Capacity of the disk, or -1 if unknown. Release 0.1.0 omits both fields. */
+  /** Capacity of the disk, or -1 if unknown. */
   totalBytes: number;
   usableBytes: number;
   /** The reason why the directory is offline. */

@@ -63,7 +63,7 @@ export interface ProbeRequest {
   brokerId: number;
   /** The sender suspects a broker, and asks the receiver to probe its neighbours too. */
   isSuspicious: boolean;
-  /** Tests whether large packets pass. Since 0.9.0, the response is then padded too. */
+  /** Tests whether large packets pass. The response is then padded too. */
   padding?: Uint8Array | undefined;
 }
 
@@ -88,25 +88,25 @@ export interface ProbeResponse {
     | boolean
     | undefined;
   /**
-   * The duration of a single call of its disk, of which one of those syncs can need many. Absent before 0.8.0.
+   * The duration of a single call of its disk, of which one of those syncs can need many.
    * If a load explains that duration, this is the duration on other brokers.
    */
   callMs?:
     | number
     | undefined;
-  /** A running total of the time for which its own work has kept requests waiting. Absent before 0.8.0. */
+  /** A running total of the time for which its own work has kept requests waiting. */
   workMs?:
     | number
     | undefined;
-  /** The share of a core that its host would give it. Absent before 0.8.0, and if the system does not tell. */
+  /** The share of a core that its host would give it. Absent if the system does not tell. */
   availableShare?:
     | number
     | undefined;
-  /** A running total of the time for which it may have paused for any reason. Absent before 0.8.0. */
+  /** A running total of the time for which it may have paused for any reason. */
   pausedMs?:
     | number
     | undefined;
-  /** The rate at which it sends records to consumers and followers. Absent before 0.9.0. */
+  /** The rate at which it sends records to consumers and followers. */
   sentBytesPerSecond?: number | undefined;
 }
 
@@ -128,7 +128,7 @@ export interface ReportMemoryRequest {
   usedPermille: number;
   /** The groups and transactional ids that the receiver would take over if the sender failed. */
   failoverBytes: number;
-  /** The sender's budget. Release 0.6.0 sends neither this field nor the next. */
+  /** The sender's budget. */
   limitBytes: number;
   /** What the sender could still admit after a failover. */
   roomBytes: number;
@@ -146,7 +146,7 @@ export interface DescribeCleanupResponse {
   /** -1 means no limit. */
   retentionMs: number;
   retentionBytes: number;
-  /** The broker's host.id. Absent before release 0.5.0. */
+  /** The broker's host.id. */
   hostId?:
     | string
     | undefined;
@@ -3149,7 +3149,7 @@ export const PeerDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Sent while the sender's memory matters to the receiver. Brokers before release 0.6.0 do not implement it. */
+    /** Sent while the sender's memory matters to the receiver. */
     reportMemory: {
       name: "ReportMemory",
       requestType: ReportMemoryRequest as typeof ReportMemoryRequest,

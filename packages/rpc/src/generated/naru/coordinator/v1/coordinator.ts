@@ -187,7 +187,7 @@ export interface Watch {
   afterZxid: number;
   /**
    * Sends only the snapshot, with parents before their children but not in order of path. Each part after the first
-   * waits for a ContinueScan. Releases up to 0.6.0 ignore this field.
+   * waits for a ContinueScan.
    */
   isScan?: boolean | undefined;
 }
@@ -415,11 +415,11 @@ export interface StatusResponse {
   health?:
     | NodeHealth
     | undefined;
-  /** The node's host.id. Absent before release 0.5.0. */
+  /** The node's host.id. */
   hostId?:
     | string
     | undefined;
-  /** The request was held for `election`. A coordinator of an earlier release responds immediately. */
+  /** The request was held for `election`. */
   hasWaited?:
     | boolean
     | undefined;
@@ -433,7 +433,7 @@ export interface NodeHealth {
   timeMs: number;
   /**
    * The memory that the process needs, including its reserve for a snapshot, and the limit of its container or host.
-   * Absent before release 0.7.0, and if the process also runs a broker.
+   * Absent if the process also runs a broker.
    */
   memoryNeededBytes?: number | undefined;
   memoryLimitBytes?: number | undefined;

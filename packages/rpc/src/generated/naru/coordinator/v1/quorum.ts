@@ -93,9 +93,7 @@ export interface RaftMessage {
   standing: RaftMessage_Standing;
   /** A positive number that differs at each start of the sender. */
   incarnation: number;
-  /** KIND_HEARTBEAT: the incarnation of the receiver whose log the leader has confirmed; 0: none. */
-  confirms: number;
-  /** The newest view of the sender. Absent if it runs a release before 0.9.0. */
+  /** The newest view of the sender. A coordinator that sends a standing without it is refused. */
   view?:
     | RaftView
     | undefined;
@@ -137,7 +135,7 @@ export namespace RaftMessage_Kind {
 
 /** Whether the sender is known to hold every vote and entry that it has acknowledged. */
 export const RaftMessage_Standing = {
-  /** STANDING_UNSPECIFIED - The sender runs an earlier release, and counts as confirmed. */
+  /** STANDING_UNSPECIFIED - In the parts of a snapshot, and in the pings between followers. */
   STANDING_UNSPECIFIED: 0,
   STANDING_CONFIRMED: 1,
   /** STANDING_UNCONFIRMED - No leader has verified the sender's log since it started. */
@@ -166,7 +164,7 @@ export interface RaftView {
 
 export interface RaftView_Member {
   id: number;
-  /** 0: a leader before 0.9.0 may have confirmed any incarnation. */
+  /** 0: any incarnation. */
   incarnation: number;
   isConfirmed: boolean;
 }
@@ -533,7 +531,6 @@ function createBaseRaftMessage(): RaftMessage {
     snapshot: undefined,
     standing: 0,
     incarnation: 0,
-    confirms: 0,
     view: undefined,
     candidate: undefined,
   };
@@ -588,9 +585,6 @@ export const RaftMessage: MessageFns<RaftMessage> = {
     }
     if (message.incarnation !== 0) {
       writer.uint32(128).int64(message.incarnation);
-    }
-    if (message.confirms !== 0) {
-      writer.uint32(136).int64(message.confirms);
     }
     if (message.view !== undefined) {
       RaftView.encode(message.view, writer.uint32(146).fork()).join();
@@ -740,14 +734,6 @@ export const RaftMessage: MessageFns<RaftMessage> = {
             }
 
             message.incarnation = longToNumber(reader.int64());
-            continue;
-          }
-          case 17: {
-            if (tag !== 136) {
-              break;
-            }
-
-            message.confirms = longToNumber(reader.int64());
             continue;
           }
           case 18: {

@@ -140,7 +140,7 @@ export const VerifyResponse: MessageFns<VerifyResponse> = {
   },
 };
 
-/** Every gRPC port of a broker or coordinator serves it, also before authentication. Absent before release 0.8.0. */
+/** Every gRPC port of a broker or coordinator serves it, also before authentication. */
 export type IdentityDefinition = typeof IdentityDefinition;
 export const IdentityDefinition = {
   name: "Identity",
