@@ -26,8 +26,8 @@ export interface BrokerView {
   readonly scramMechanisms: readonly string[];
   /** Recent events of the cluster. Only the visible topics and groups are named. */
   timeline(isVisible?: (name: string, type?: 'group') => boolean): Promise<Timeline>;
-  /** The matches of each broker that the visitor may describe. Undefined while a broker runs an earlier release. */
-  findIds(search: IdSearch, visitor?: Visitor): Promise<readonly FoundIds[] | undefined>;
+  /** The matches of each broker that the visitor may describe. */
+  findIds(search: IdSearch, visitor?: Visitor): Promise<readonly FoundIds[]>;
   /** Adds a change to the timeline that the brokers cannot recognize by its requests. */
   recordChange(principal: string, note: TimelineNote): void;
   /** In-sync replicas that `acks=all` requires for a topic. */

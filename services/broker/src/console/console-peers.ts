@@ -50,8 +50,8 @@ export class ConsolePeers {
     return (await Promise.all(lists)).flat();
   }
 
-  /** The matches of each broker. Returns undefined if one of them runs a release that cannot search. */
-  async findIds(request: access.FindIdsRequest): Promise<access.FindIdsResponse[] | undefined> {
+  /** The matches of each broker. */
+  async findIds(request: access.FindIdsRequest): Promise<access.FindIdsResponse[]> {
     const { publisher, consoleParts, internalRuntime: runtime } = this.#broker;
     const ask = async (id: number): Promise<access.FindIdsResponse> => {
       if (id === this.#broker.id) return findIds(consoleParts.ids, consoleParts.authorizer, request);
@@ -66,7 +66,6 @@ export class ConsolePeers {
         return await Promise.all(asked);
       } catch (error) {
         if (!(error instanceof RpcError)) throw error;
-        if (error.code === 'unimplemented') return undefined;
         if (this.#isClosed || runtime.clock.monotonicMs() >= endMs) throw new HttpError(503, error.message);
       }
     }

@@ -25,8 +25,6 @@ export interface ControllerCall<Request, Response> {
   readonly method: UnaryMethod<Request, Response>;
   readonly answer: (controller: Controller, request: Request) => Promise<Response>;
   readonly isNotController: (response: Response) => boolean;
-  /** Set if earlier releases do not support the method. */
-  readonly isNewer?: true;
 }
 
 export type Forwarded<Response> =
@@ -35,9 +33,7 @@ export type Forwarded<Response> =
    * exists, that attempt may have made it.
    */
   | { readonly ok: true; readonly response: Response; readonly mayRepeat: boolean }
-  | { readonly ok: false; readonly reason: 'timeout' }
-  /** The controller runs an earlier release, for example during an upgrade, and has changed nothing. */
-  | { readonly ok: false; readonly reason: 'older-controller'; readonly controllerId: number };
+  | { readonly ok: false; readonly reason: 'timeout' };
 
 /**
  * Sends a request to the controller, and retries after a controller change until a response arrives or the request
@@ -67,7 +63,6 @@ export class ControllerForwarder {
       const remainingMs = deadlineMs - clock.monotonicMs();
       if (remainingMs <= 0) break;
       const attempt = await this.#attempt(call, request, remainingMs);
-      if (attempt.kind === 'unknown') return { ok: false, reason: 'older-controller', controllerId: attempt.by };
       if (attempt.kind === 'answer' && !call.isNotController(attempt.response)) {
         return { ok: true, response: attempt.response, mayRepeat };
       }
@@ -113,7 +108,6 @@ export class ControllerForwarder {
       return { kind: 'answer', response: await route.call(call.method, request, timeoutMs) };
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
-      if (error.code === 'unimplemented' && call.isNewer) return { kind: 'unknown', by: broker.id };
       logger.info({ err: error, controller: broker.id }, 'the controller did not respond');
       return { kind: 'no-answer' };
     }
@@ -132,5 +126,4 @@ export class ControllerForwarder {
 type Attempt<Response> =
   | { readonly kind: 'answer'; readonly response: Response }
   | { readonly kind: 'no-answer' }
-  | { readonly kind: 'not-sent' }
-  | { readonly kind: 'unknown'; readonly by: number };
+  | { readonly kind: 'not-sent' };

@@ -53,7 +53,7 @@ function parsed(name: string, text: string): unknown {
   return Array.isArray(value) ? value.toSorted() : value;
 }
 
-/** Kafka rejects a number such as `6.048e+08`, and brokers up to 0.7.0 describe it in that spelling. */
+/** Kafka rejects a number such as `6.048e+08`, so it is spelled out. */
 export function canonicalValue(name: string, text: string): string {
   const type = logConfigDefinition.settingOf(name)?.type;
   // Programs that hold numbers as doubles write Long.MAX_VALUE to JSON like this.

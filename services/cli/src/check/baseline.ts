@@ -28,8 +28,6 @@ export interface Baseline {
 
 /** A tool that times out is not repeated. */
 const retryMsMax = 10_000;
-/** Before 0.9.0, a tool fails if a topic is deleted while it runs. */
-const deletionRetryMsMax = 60_000;
 const retryDelayMs = 1_000;
 
 /** Leaves out what cannot be read, because a broken cluster must receive its repair. */
@@ -73,8 +71,6 @@ async function patiently<T>(observe: () => Promise<T>): Promise<T | CommandError
   const startMs = performance.now();
   for (; ; await sleep(retryDelayMs)) {
     const result = await observe().catch(unanswered);
-    if (!(result instanceof CommandError)) return result;
-    const limitMs = /topic \S+ does not exist/i.test(result.message) ? deletionRetryMsMax : retryMsMax;
-    if (performance.now() - startMs > limitMs) return result;
+    if (!(result instanceof CommandError) || performance.now() - startMs > retryMsMax) return result;
   }
 }

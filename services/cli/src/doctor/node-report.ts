@@ -45,7 +45,7 @@ export async function askCoordinator(
   return { node: `coordinator ${status.nodeId}`, conditions: status.health?.conditions ?? [], status, ...times };
 }
 
-/** Reads `/readyz`, which responds during startup and in earlier releases too. Returns the reason if that fails. */
+/** Reads `/readyz`, which responds during startup too. Returns the reason if that fails. */
 export async function askHttpPort(node: string, url: string, tls?: TlsSettings): Promise<NodeReport | Error> {
   const sentMs = Date.now();
   try {

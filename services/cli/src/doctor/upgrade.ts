@@ -30,7 +30,9 @@ export function upgradeFindings({ brokers, topics }: ClusterView): readonly Find
       why:
         'Connect and the schema registry do not serve other hosts without authentication, other users of a host lose ' +
         "access to the nodes' files, share groups skip aborted jobs, and dead letters contain their records.",
-      remedy: `take the steps under "Upgrading" in ${note}.`,
+      remedy:
+        `take the steps under "Upgrading" in ${note}. ` +
+        'From a release before 0.9.0, upgrade to 0.9.1 first, or stop the whole cluster.',
     },
   ];
 }

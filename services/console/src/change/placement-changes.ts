@@ -3,7 +3,7 @@ import { defaultRebalanceThrottle } from '@naru/client/internal';
 import { HttpError } from '@naru/http';
 import { bytesText } from '@naru/runtime/units';
 import type { ApiRequest } from '../api-route.ts';
-import { movingPartitions, progressOf } from '../cluster/reassignments.ts';
+import { movingPartitions } from '../cluster/reassignments.ts';
 import { Fields } from '../fields.ts';
 import { counted, type Plan, type Planner, patiently } from './plan.ts';
 
@@ -57,7 +57,7 @@ async function planMoves(goal: RebalanceGoal, input: Fields, { user, access }: A
 export const cancelReassignments: Planner = async (input, request) => {
   request.user.require('alter', 'cluster');
   input.only();
-  const job = await progressOf(request);
+  const job = await request.access.admin.rebalancer.progress();
   const { copies } = await request.access.admin.rebalancer.currentMoves();
   // A move to the current directory ends a copy between directories.
   const back = copies.flatMap(({ topic, partition, brokerId, directories }) =>

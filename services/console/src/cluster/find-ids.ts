@@ -43,8 +43,8 @@ export function isOpen({ state }: { readonly state: string }): boolean {
 }
 
 async function find(view: BrokerView, search: IdSearch): Promise<Found<FoundId> | undefined> {
-  const responses = search.limit > limitMax ? undefined : await view.findIds(search);
-  if (responses === undefined) return undefined;
+  if (search.limit > limitMax) return undefined;
+  const responses = await view.findIds(search);
   const others = responses.flatMap((each) => each.others).sort(byId);
   const omittedCount = responses.reduce((sum, each) => sum + each.omittedCount, others.splice(search.limit).length);
   return { items: [...responses.flatMap((each) => each.pinned).sort(byId), ...others], omittedCount };

@@ -26,7 +26,7 @@ export async function offsetsOf(admin: Admin, group: Group): Promise<StoredOffse
   return found.map((share) => ({ topic: share.topic, partition: share.partition, offset: share.startOffset, share }));
 }
 
-/** A coordinator of an earlier release counts no losses. */
+/** A coordinator of 0.9 counts no losses. */
 export function lossesOf(admin: Admin, groupId: string): Promise<GroupLoss[]> {
   return admin.listGroupLosses(groupId).catch((error: unknown) => {
     if (error instanceof UnsupportedVersionError) return [];

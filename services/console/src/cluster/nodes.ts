@@ -57,7 +57,7 @@ async function conditionsAt(url: string, truststore: string | undefined): Promis
     const { status, body } = await httpRequest(new URL(`${url.replace(/\/+$/, '')}/readyz`), request);
     const conditions: unknown = body.startsWith('{') ? JSON.parse(body).conditions : undefined;
     if (Array.isArray(conditions) && conditions.length > 0) return conditions;
-    // Other implementations and earlier releases do not have this path.
+    // Other implementations do not have this path.
     return status >= 500 ? [{ severity: 'warning', text: `not ready (status ${status})` }] : [];
   } catch (error) {
     return [{ severity: 'warning', text: (error as Error).message }];

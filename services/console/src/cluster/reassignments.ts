@@ -1,4 +1,4 @@
-import { type CurrentMoves, isRebalancing, type RebalanceProgress, UnsupportedVersionError } from '@naru/client';
+import { type CurrentMoves, isRebalancing } from '@naru/client';
 import { groupBy } from '@naru/runtime';
 import type { ApiRequest } from '../api-route.ts';
 import type { PartitionMove, Reassignments } from '../api-types.ts';
@@ -15,7 +15,8 @@ export function movingPartitions({ cluster }: BrokerView): (PartitionImage & { t
 }
 
 export async function reassignmentsOf(request: ApiRequest): Promise<Reassignments> {
-  const [all, progress] = await Promise.all([request.access.admin.rebalancer.currentMoves(), progressOf(request)]);
+  const { rebalancer } = request.access.admin;
+  const [all, progress] = await Promise.all([rebalancer.currentMoves(), rebalancer.progress()]);
   const moves = rowsOf(all).filter(({ topic }) => request.view.cluster.topics.has(topic));
   const obstacles = all.obstacles.filter((text) => !progress?.obstacles.includes(text));
   const current = { total: moves.length, ...bytesOf(moves), moves: moves.slice(0, movesMax), obstacles };
@@ -55,12 +56,4 @@ type Bytes = Pick<PartitionMove, 'copiedBytes' | 'totalBytes'>;
 function bytesOf(parts: readonly Bytes[]): Bytes {
   const sum = (field: keyof Bytes): number => parts.reduce((total, part) => total + part[field], 0);
   return { copiedBytes: sum('copiedBytes'), totalBytes: sum('totalBytes') };
-}
-
-/** A controller of an earlier release has no rebalances. */
-export function progressOf({ access }: ApiRequest): Promise<RebalanceProgress | undefined> {
-  return access.admin.rebalancer.progress().catch((error: unknown) => {
-    if (error instanceof UnsupportedVersionError) return undefined;
-    throw error;
-  });
 }

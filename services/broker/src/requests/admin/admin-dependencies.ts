@@ -6,7 +6,7 @@ import type { Clock, Deadlines, Random, Runtime } from '@naru/runtime';
 import type { Controller } from '../../controller/controller.ts';
 import type { TopicDone } from '../../controller/controller-term.ts';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
-import type { ControllerForwarder, Forwarded } from '../../controller/forwarder.ts';
+import type { ControllerForwarder } from '../../controller/forwarder.ts';
 import { FencedControllerError } from '../../controller/plan-writer.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { AclWriter } from '../../metadata/acl-writer.ts';
@@ -85,15 +85,7 @@ async function awaitVisibleWithin(
 export const topicsPerRequestMax = 10_000;
 
 /** The error for a forwarded request to which the controller did not respond. */
-export function forwardingError(failed: Exclude<Forwarded<unknown>, { readonly ok: true }>): Refusal {
-  if (failed.reason === 'timeout') return refuse('REQUEST_TIMED_OUT', 'The controller did not respond in time.');
-  const { controllerId } = failed;
-  const cause = `Broker ${controllerId} is the controller, and its older release does not know this request.`;
-  return refuse(
-    'UNSUPPORTED_VERSION',
-    `${cause} Nothing was changed. Upgrade broker ${controllerId}, then retry the request.`,
-  );
-}
+export const controllerTimeout = refuse('REQUEST_TIMED_OUT', 'The controller did not respond in time.');
 
 /**
  * Applies a change as the controller. Returns NOT_CONTROLLER if this broker is not, or is no longer, the controller.

@@ -36,9 +36,9 @@ import {
   type AdminDependencies,
   asController,
   awaitVisibleBriefly,
+  controllerTimeout,
   deadlineOf,
   duplicatesOf,
-  forwardingError,
 } from './admin-dependencies.ts';
 import { deadLetterRefusal, deadLetterWarnings, prefixKey, writeLetters } from './dead-letter-settings.ts';
 import {
@@ -199,7 +199,7 @@ async function alterInCluster(
   const deadlineMs = deadlineOf(deps.clock, timeoutMs);
   const forwarded = await deps.forwarder.forward(alterConfigsCall, request, deadlineMs);
   if (!forwarded.ok) {
-    const { error, message } = forwardingError(forwarded);
+    const { error, message } = controllerTimeout;
     return { results: request.resources.map(({ resource }) => describe(resource, error, message)) };
   }
   const { response } = forwarded;

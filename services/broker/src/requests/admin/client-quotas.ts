@@ -17,8 +17,8 @@ import {
   type AdminDependencies,
   asController,
   awaitVisibleBriefly,
+  controllerTimeout,
   deadlineOf,
-  forwardingError,
 } from './admin-dependencies.ts';
 
 export const describeClientQuotasApi = defineApi(brokerMethods.describeClientQuotas, {
@@ -53,7 +53,6 @@ export const describeClientQuotasApi = defineApi(brokerMethods.describeClientQuo
 
 const alterCall: ControllerCall<quotas.AlterClientQuotasRequest, quotas.AlterClientQuotasResponse> = {
   method: controllerMethods.alterClientQuotas,
-  isNewer: true,
   answer: alterClientQuotasAtController,
   isNotController: ({ results }) => results.some(({ errorCode }) => errorCode === errorCodes.NOT_CONTROLLER),
 };
@@ -143,7 +142,7 @@ export async function alterClientQuotas(
 ): Promise<quotas.AlterClientQuotasResponse> {
   const deadlineMs = deadlineOf(deps.clock, timeoutMs);
   const forwarded = await deps.forwarder.forward(alterCall, request, deadlineMs);
-  if (!forwarded.ok) return { results: request.alterations.map(() => resultOf(forwardingError(forwarded))) };
+  if (!forwarded.ok) return { results: request.alterations.map(() => resultOf(controllerTimeout)) };
   const { results } = forwarded.response;
   if (!request.validateOnly && results.some(({ errorCode }) => errorCode === errorCodes.NONE)) {
     const done = request.alterations.filter((_, i) => results[i]?.errorCode === errorCodes.NONE);

@@ -13,9 +13,9 @@ import {
   type AdminDependencies,
   asController,
   awaitVisible,
+  controllerTimeout,
   deadlineOf,
   duplicatesOf,
-  forwardingError,
   isNotController,
   repeatedTopic,
   topicError,
@@ -85,7 +85,7 @@ export async function createPartitions(
   if (refusal !== undefined) return { topics: request.topics.map(({ name }) => topicResult(name, refusal)) };
   const named = { ...request, requestId: attemptId(request.requestId, deps.random) };
   const forwarded = await deps.forwarder.forward(createPartitionsCall, named, deadlineMs);
-  if (!forwarded.ok) return { topics: request.topics.map(({ name }) => topicResult(name, forwardingError(forwarded))) };
+  if (!forwarded.ok) return { topics: request.topics.map(({ name }) => topicResult(name, controllerTimeout)) };
   const { response, mayRepeat } = forwarded;
   const settle = async (result: broker.TopicResult, index: number): Promise<broker.TopicResult> => {
     const count = request.topics[index]?.count ?? 0;

@@ -16,9 +16,9 @@ import {
   asController,
   awaitVisible,
   awaitVisibleBriefly,
+  controllerTimeout,
   deadlineOf,
   duplicatesOf,
-  forwardingError,
   isNotController,
   repeatedTopic,
   topicError,
@@ -147,7 +147,7 @@ async function create(
   const deadlineMs = deadlineOf(deps.clock, request.timeoutMs);
   const topics = request.topics.map((topic) => ({ ...topic, topicId: attemptId(topic.topicId, deps.random) }));
   const forwarded = await deps.forwarder.forward(createTopicsCall, { ...request, topics }, deadlineMs);
-  if (!forwarded.ok) return { topics: topics.map(({ name }) => topicResult(name, forwardingError(forwarded))) };
+  if (!forwarded.ok) return { topics: topics.map(({ name }) => topicResult(name, controllerTimeout)) };
   const { response } = forwarded;
   if (request.validateOnly) return response;
   return { topics: await Promise.all(response.topics.map((result) => untilUsable(deps, result, deadlineMs))) };

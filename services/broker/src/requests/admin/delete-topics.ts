@@ -13,8 +13,8 @@ import {
   type AdminDependencies,
   asController,
   awaitVisible,
+  controllerTimeout,
   deadlineOf,
-  forwardingError,
   isNotController,
   topicError,
   topicResult,
@@ -111,7 +111,7 @@ export async function deleteTopics(
   const known = new Map(names.map((name) => [name, deps.publisher.image.topics.get(name)?.id]));
   const requestId = attemptId(request.requestId, deps.random);
   const forwarded = await deps.forwarder.forward(deleteTopicsCall, { ...request, names, requestId }, deadlineMs);
-  if (!forwarded.ok) return { topics: names.map((name) => topicResult(name, forwardingError(forwarded))) };
+  if (!forwarded.ok) return { topics: names.map((name) => topicResult(name, controllerTimeout)) };
   const { response, mayRepeat } = forwarded;
   const settle = async (result: broker.TopicResult): Promise<broker.TopicResult> => {
     const topicId = known.get(result.name);

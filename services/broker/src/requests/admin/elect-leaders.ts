@@ -17,8 +17,8 @@ import {
   type AdminDependencies,
   asController,
   awaitVisibleBriefly,
+  controllerTimeout,
   deadlineOf,
-  forwardingError,
 } from './admin-dependencies.ts';
 import { isNotControllerFor, partitionResult } from './partition-results.ts';
 
@@ -81,7 +81,7 @@ export async function electLeaders(
   // A frozen replica reports nothing, and must leave time for the election.
   if (request.unclean) await awaitVisibleBriefly(deps, (deps.clock.monotonicMs() + deadlineMs) / 2, hasCurrentLogEnds);
   const forwarded = await deps.forwarder.forward(electCall, request, deadlineMs);
-  if (!forwarded.ok) return failed(forwardingError(forwarded));
+  if (!forwarded.ok) return failed(controllerTimeout);
   const { response, mayRepeat } = forwarded;
   const partitions = response.partitions.map((result) => {
     // Detects a retry whose first attempt already elected the leader.

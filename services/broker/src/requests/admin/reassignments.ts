@@ -18,8 +18,8 @@ import {
   type AdminDependencies,
   asController,
   awaitVisibleBriefly,
+  controllerTimeout,
   deadlineOf,
-  forwardingError,
 } from './admin-dependencies.ts';
 import { isNotControllerFor, partitionResult } from './partition-results.ts';
 
@@ -114,8 +114,7 @@ async function alterPartitionReassignments(
 ): Promise<broker.AlterPartitionReassignmentsResponse> {
   const deadlineMs = deadlineOf(deps.clock, request.timeoutMs);
   const forwarded = await deps.forwarder.forward(alterCall, request, deadlineMs);
-  if (!forwarded.ok)
-    return { partitions: request.partitions.map((each) => partitionResult(each, forwardingError(forwarded))) };
+  if (!forwarded.ok) return { partitions: request.partitions.map((each) => partitionResult(each, controllerTimeout)) };
   const { response, mayRepeat } = forwarded;
   const partitions = response.partitions.map((result) => {
     // Detects a retry whose first attempt already cancelled the reassignment.

@@ -26,13 +26,18 @@ import { orNull } from '../kafka/wire-values.ts';
 import { admitSettings } from '../limits/growth.ts';
 import { largeCost } from '../limits/request-costs.ts';
 import type { RequestDependencies } from '../request-dependencies.ts';
-import { asController, awaitVisibleBriefly, deadlineOf, duplicatesOf, forwardingError } from './admin-dependencies.ts';
+import {
+  asController,
+  awaitVisibleBriefly,
+  controllerTimeout,
+  deadlineOf,
+  duplicatesOf,
+} from './admin-dependencies.ts';
 
 const noCredential = { iterations: 0, salt: new Uint8Array(), saltedPassword: new Uint8Array() } as const;
 
 const alterCall: ControllerCall<broker.AlterUserScramCredentialsRequest, broker.AlterUserScramCredentialsResponse> = {
   method: controllerMethods.alterUserScramCredentials,
-  isNewer: true,
   answer: alterScramCredentialsAtController,
   isNotController: ({ users }) => users.some(({ errorCode }) => errorCode === errorCodes.NOT_CONTROLLER),
 };
@@ -94,7 +99,7 @@ async function alterScramCredentials(
   const secret = deps.random.nextBytes(secretBytes);
   const forwarded = await deps.forwarder.forward(alterCall, { ...request, secret }, deadlineMs);
   if (!forwarded.ok) {
-    const { error, message } = forwardingError(forwarded);
+    const { error, message } = controllerTimeout;
     return { users: usersOf(request).map((user) => resultOf(user, error, message)) };
   }
   const { response } = forwarded;

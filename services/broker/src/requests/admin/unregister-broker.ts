@@ -8,7 +8,7 @@ import { type Need, need } from '../authorization/required-acls.ts';
 import { defineApi } from '../define-api.ts';
 import { defaultTimeout, orNull } from '../kafka/wire-values.ts';
 import { smallCost } from '../limits/request-costs.ts';
-import { type AdminDependencies, asController, deadlineOf, forwardingError } from './admin-dependencies.ts';
+import { type AdminDependencies, asController, controllerTimeout, deadlineOf } from './admin-dependencies.ts';
 
 const forwarded: Need = { ...need('cluster-action', 'cluster'), when: 'from a broker' };
 const removal: Need = { ...need('alter', 'cluster'), when: 'from a client' };
@@ -43,7 +43,7 @@ async function unregisterBroker(
   if (request.toController) return forwarder.answer(unregisterCall, request);
   const deadlineMs = deadlineOf(clock, request.timeoutMs);
   const forwarded = await forwarder.forward(unregisterCall, { ...request, toController: true }, deadlineMs);
-  return forwarded.ok ? forwarded.response : responseOf(forwardingError(forwarded));
+  return forwarded.ok ? forwarded.response : responseOf(controllerTimeout);
 }
 
 /** Runs on the controller. */
@@ -61,7 +61,6 @@ function responseOf(result: { readonly ok: true } | Refusal): broker.UnregisterB
 
 const unregisterCall: ControllerCall<broker.UnregisterBrokerRequest, broker.UnregisterBrokerResponse> = {
   method: brokerMethods.unregisterBroker,
-  isNewer: true,
   answer: unregisterAtController,
   isNotController: ({ errorCode }) => errorCode === errorCodes.NOT_CONTROLLER,
 };
