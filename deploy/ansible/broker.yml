@@ -167,4 +167,4 @@
         tasks_from: enable-backup
       vars:
         broker_number: 1
-      when: backup_url != '' and naru_version is version('0.5.0', '>=') and not is_restoring | bool
+      when: backup_url != '' and not is_restoring | bool

@@ -47,6 +47,12 @@
         name: security
         tasks_from: find
 
+    - name: Check the release of the running nodes
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: check-running
+      run_once: true
+
     - name: Find the data of the coordinators
       ansible.builtin.include_role:
         name: coordinator

@@ -13,7 +13,7 @@
     - name: Spread all partitions over all brokers
       ansible.builtin.include_role:
         name: broker
-        tasks_from: "{{ 'rebalance' if naru_version is version('0.3.0', '>=') else 'spread' }}"
+        tasks_from: rebalance
       vars:
         broker_number: 1
       when: move_partitions | default(false) | bool and not ansible_check_mode

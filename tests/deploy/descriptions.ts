@@ -15,7 +15,7 @@ export const descriptions: Descriptions = {
   'kubernetes-scaling': 'From five brokers to three as the refusals advise, and other counts of coordinators',
   'kubernetes-resume': 'Refused, failed and interrupted rollouts, which their advice completes',
   'kubernetes-gitops': 'Manifests that another tool applies or reverts, a shutdown, and a file of 2,000 topics',
-  'kubernetes-sharing': 'A cluster of 0.7.0 with the Secrets of another and a locked-out admin, and its repair',
+  'kubernetes-sharing': 'A cluster with the Secrets of another and a locked-out admin, and its repair',
   'kubernetes-secrets': 'A renewal with a fourth broker, a foreign CA, and the replacement of the CA and the passwords',
   'kubernetes-recovery': 'Stopped nodes, new clients without a majority, and the three recoveries of the coordinators',
   'kubernetes-restore': 'A backup to SeaweedFS, and its restore onto empty volumes',

@@ -222,13 +222,7 @@ groups:
           runbook: docs/operations/alerts.md#narumemoryfull
 
       - alert: NaruDiskFillsUp
-        # The second ratio applies to earlier releases, which have no metrics for each directory.
-        expr: >-
-          (
-            naru_log_dir_free_bytes / naru_log_dir_capacity_bytes
-            or ignoring (directory)
-            naru_disk_free_bytes / (naru_disk_free_bytes + sum without (topic, partition) (kafka_log_log_size))
-          ) < 0.15
+        expr: naru_log_dir_free_bytes / naru_log_dir_capacity_bytes < 0.15
         for: 5m
         labels: { severity: warning }
         annotations:

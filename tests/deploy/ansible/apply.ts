@@ -91,7 +91,7 @@ export async function checkApply(play: Play, folder: string, form: Form, check: 
     broker_secure_client_port: securePort,
     apply_program: launcher('naru'),
     cluster_name: 'naru',
-    naru_version: '0.7.0',
+    naru_version: '0.9.1',
     security_stage: 4,
   };
   let advice = '';

@@ -49,6 +49,22 @@
       ansible.builtin.debug:
         msg: "{{ inventory_hostname }}: accepted"
 
+- name: Check the release that is installed on each host
+  hosts: upgrades
+  gather_facts: false
+  tasks:
+    - name: Check the release
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: check-running
+      vars:
+        installed: >-
+          {{ [[inventory_hostname, 'release', old], [inventory_hostname if runs | bool else 'other', 'runs', 'broker']] }}
+
+    - name: Print the result
+      ansible.builtin.debug:
+        msg: "{{ inventory_hostname }}: accepted"
+
 - name: Compare the directories of the nodes on each host
   hosts: directories
   gather_facts: false

@@ -32,10 +32,17 @@ const timeoutMs = 300_000;
 
 /** The directories of the first broker on a host with the `data_dirs` /a, /b and /c. */
 const layouts = [
-  { what: 'one broker gets all directories', brokers: 1, known: [], version: '0.3.0', result: '/a,/b,/c' },
-  { what: 'two brokers divide the directories', brokers: 2, known: [], version: '0.3.0', result: '/a,/c' },
-  { what: 'a broker keeps its directories', brokers: 3, known: ['/b/broker-1'], version: '0.3.0', result: '/b,/a' },
-  { what: 'an earlier release gets one directory', brokers: 1, known: [], version: '0.2.0', result: '/a' },
+  { what: 'one broker gets all directories', brokers: 1, known: [], result: '/a,/b,/c' },
+  { what: 'two brokers divide the directories', brokers: 2, known: [], result: '/a,/c' },
+  { what: 'a broker keeps its directories', brokers: 3, known: ['/b/broker-1'], result: '/b,/a' },
+];
+
+/** The release on a host, and whether a node runs there. */
+const upgrades = [
+  { what: 'a running 0.8.0 is refused', release: '0.8.0', runs: true, result: /0.9.1 .* stop the whole cluster/ },
+  { what: 'a stopped 0.8.0 is upgraded', release: '0.8.0', runs: false, result: /accepted/ },
+  { what: 'a running 0.9.0 is upgraded', release: '0.9.0', runs: true, result: /accepted/ },
+  { what: 'a running 0.10.0 is upgraded', release: '0.10.0', runs: true, result: /accepted/ },
 ];
 
 /** The user naru exists with the id 990, and its group does not exist. */
@@ -130,11 +137,12 @@ async function checkHostsWithData(ansible: Ansible, folder: string, results: Res
 
 async function checkCases(ansible: Ansible, folder: string, results: Results): Promise<void> {
   const hosts = layouts.map(
-    ({ brokers, known, version }, index) =>
-      `layout-${index} brokers_per_host=${brokers} naru_version=${version} broker_known_dirs='${JSON.stringify(known)}'`,
+    ({ brokers, known }, index) =>
+      `layout-${index} brokers_per_host=${brokers} broker_known_dirs='${JSON.stringify(known)}'`,
   );
   hosts.push('[accounts]', ...accounts.map(({ variables }, index) => `account-${index} ${variables}`));
   writeFileSync(join(folder, 'installed'), 'super.users=User:ops\n');
+  hosts.push('[upgrades]', ...upgrades.map(({ release, runs }, at) => `upgrade-${at} old=${release} runs=${runs}`));
   hosts.push('[settings]');
   for (const [index, { file, value }] of superUsers.entries())
     hosts.push(`settings-${index} node_id=1 installed_file=${join(folder, file)} super_users="${value}"`);
@@ -152,6 +160,7 @@ async function checkCases(ansible: Ansible, folder: string, results: Results): P
   for (const [index, { what, result }] of diskCases.entries()) check(what, `disk-${index}`, result);
   for (const [index, { what, result }] of directoryCases.entries()) check(what, directoryHost(index), result);
   for (const [index, { what, result }] of accounts.entries()) check(what, `account-${index}`, result);
+  for (const [index, { what, result }] of upgrades.entries()) check(what, `upgrade-${index}`, result);
   for (const [index, { what, result }] of superUsers.entries()) check(what, `settings-${index}`, result);
   for (const [index, { what, result }] of layouts.entries()) check(what, `layout-${index}`, new RegExp(`: ${result}"`));
   results.check(`${ansible.version}: the cases cause no warning`, warnings.length === 0, warnings.join(' '));

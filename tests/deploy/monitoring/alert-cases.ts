@@ -42,7 +42,6 @@ export const alertCases: Readonly<Record<string, readonly Case[]>> = {
   NaruMemoryFull: [condition('memory-full')],
   NaruDiskFillsUp: [
     { 'naru_log_dir_free_bytes{directory="/a"}': ['50', '10'], 'naru_log_dir_capacity_bytes{directory="/a"}': '100' },
-    { naru_disk_free_bytes: ['90', '10'], [logSize]: '90' },
   ],
   NaruTopicFillsDisk: [{ [logSize]: '1e9+1e6', ...condition('disk-filling') }],
   NaruDiskSlow: [{ 'naru_disk_sync_seconds{quantile="0.95"}': ['0.01', '0.5'] }],

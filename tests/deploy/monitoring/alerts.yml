@@ -17,7 +17,8 @@ tests:
       - { series: 'kafka_server_replicamanager_underminisrpartitioncount{cluster="a",instance="broker-2"}', values: "0x120" }
       - { series: 'naru_coordinator_leads{cluster="a",instance="coordinator-1"}', values: "1x60 0x60" }
       - { series: 'naru_coordinator_leads{cluster="a",instance="coordinator-2"}', values: "0x60 1x60" }
-      - { series: 'naru_disk_free_bytes{cluster="a",instance="broker-1"}', values: "50x120" }
+      - { series: 'naru_log_dir_free_bytes{cluster="a",instance="broker-1"}', values: "50x120" }
+      - { series: 'naru_log_dir_capacity_bytes{cluster="a",instance="broker-1"}', values: "100x120" }
       - { series: 'kafka_log_log_size{cluster="a",instance="broker-1",topic="t",partition="0"}', values: "50x120" }
       - { series: 'kafka_consumergroup_lag_sum{cluster="a",consumergroup="g",topic="t"}', values: "5x120" }
       - { series: 'kafka_consumergroup_current_offset_sum{cluster="a",consumergroup="g",topic="t"}', values: "0+9x120" }
@@ -105,7 +106,8 @@ tests:
     input_series:
       - { series: 'naru_condition{cluster="a",instance="broker-1",condition="leader-unreachable"}', values: "1x60" }
       - { series: 'naru_condition{cluster="a",instance="coordinator-1",condition="disk-low"}', values: "1x60" }
-      - { series: 'naru_disk_free_bytes{cluster="a",instance="broker-1"}', values: "10x60" }
+      - { series: 'naru_log_dir_free_bytes{cluster="a",instance="broker-1"}', values: "10x60" }
+      - { series: 'naru_log_dir_capacity_bytes{cluster="a",instance="broker-1"}', values: "100x60" }
       - { series: 'kafka_log_log_size{cluster="a",instance="broker-1",topic="t",partition="0"}', values: "60x60" }
       - { series: 'kafka_log_log_size{cluster="a",instance="broker-1",topic="t",partition="1"}', values: "30x60" }
       - { series: 'naru_disk_sync_seconds{cluster="a",instance="broker-1",quantile="0.95"}', values: "0.5x60" }
@@ -248,8 +250,6 @@ tests:
       - { series: 'naru_log_dir_free_bytes{instance="broker-1",directory="/b"}', values: "50x40" }
       - { series: 'naru_log_dir_capacity_bytes{instance="broker-1",directory="/a"}', values: "100x40" }
       - { series: 'naru_log_dir_capacity_bytes{instance="broker-1",directory="/b"}', values: "100x40" }
-      - { series: 'naru_disk_free_bytes{instance="broker-1"}', values: "10x40" }
-      - { series: 'kafka_log_log_size{instance="broker-1",topic="t",partition="0"}', values: "140x40" }
     promql_expr_test:
       - expr: count by (alertname, directory) (ALERTS{alertstate="firing"})
         eval_time: 6m

@@ -1,4 +1,4 @@
-import { releases } from '../../../compatibility/releases.ts';
+import { base, releases } from '../../../compatibility/releases.ts';
 import { releasedArchive, unpacked } from '../cluster/images.ts';
 import { kustomizationFile, namespace } from '../harness/operator.ts';
 import type { Scenario } from '../harness/scenario.ts';
@@ -6,7 +6,8 @@ import { naruKubernetes, type Site } from '../harness/site.ts';
 import { blockOf } from '../harness/steps.ts';
 import { checkOrders, checkTopic, writeOrders } from './procedures.ts';
 
-const earlier = releases['0.7.0'];
+/** The last release that stored shared Secrets and a second password of admin. Only its command `secrets` runs. */
+const unguarded = releases['0.7.0'];
 const others = ['naru-first', 'naru-production', 'naru-restored'] as const;
 const [first, production, restored] = others;
 const secretsIn = (name: string): string => `NAMESPACE=${name}; ${blockOf('createSecrets').code.trim()}`;
@@ -17,9 +18,11 @@ export const sharing: Scenario = {
   async run(site) {
     const { operator } = site;
     await operator.kubectl(`delete namespace --ignore-not-found ${others.join(' ')}`);
-    await site.cluster.load(await releasedArchive(earlier));
-    operator.useCheckout(unpacked(earlier));
-    await operator.run(secretsIn(first));
+    await releasedArchive(unguarded);
+    await site.cluster.load(await releasedArchive(base));
+    operator.useCheckout(unpacked(unguarded));
+    for (const name of [first, namespace]) await operator.run(secretsIn(name));
+    operator.useCheckout(unpacked(base));
     await site.install();
     await writeOrders(site);
     await lockOutAndUpgrade(site);
@@ -42,13 +45,13 @@ async function lockOutAndUpgrade(site: Site): Promise<void> {
   const { operator } = site;
   const withAdmin = `${secretsIn(namespace)} --user admin`;
   operator.write('my-cluster/cluster.yaml', await operator.follow('export'));
+  operator.useCheckout(unpacked(unguarded));
   await operator.run(withAdmin);
-  await operator.follow('rollout');
-  await site.checkFailure(
-    `${earlier.version} locks out the tools`,
-    blockOf('listTopics').code,
-    /Authentication failed/,
+  await operator.kubectl(
+    'exec naru-broker-1 -c broker -- naru configs --bootstrap-server naru:9096 ' +
+      "--command-config /etc/naru/admin.properties --alter --user admin --add-config 'SCRAM-SHA-512=[password=other]'",
   );
+  await site.checkFailure('a second password locks out the tools', blockOf('listTopics').code, /Authentication failed/);
   operator.useCheckout();
   site.checkText('the same script now warns', await operator.run(`${withAdmin} 2>&1`), /second password/);
   await operator.paste(

@@ -8,7 +8,7 @@ brokers_per_host: >-
        data_dirs | length if data_dirs | length > 1 else 4, broker_default_count_max] | min, 1] | max }}
 broker_default_count_max: 4
 # Limits for the JavaScript heap, and for all memory including the page cache. An `auto` heap follows the host.
-broker_heap_mb: "{{ 'auto' if naru_version is version('0.6.0', '>=') else 400 }}"
+broker_heap_mb: auto
 broker_memory_max: "{{ 80 // brokers_per_host | int }}%"
 # Replication factor of new topics. Each replica is on a different host.
 replication_factor: "{{ [3, groups.brokers | length] | min }}"

@@ -15,8 +15,6 @@
   loop_control:
     label: "{{ apply_file }}"
   loop:
-    - problem: apply_file needs release 0.7.0 or later.
-      is_valid: "{{ naru_version is version('0.7.0', '>=') }}"
     - problem: "{{ apply_path }} is not a file on this machine. Correct apply_file."
       is_valid: "{{ apply_path is file }}"
     - problem: "{{ apply_client_file }} is not on this machine. Run site.yml first, or set security_dir."

@@ -35,7 +35,6 @@
     timeout: 120
   failed_when: false
   no_log: true
-  when: broker_can_restart.status != 404
 
 - name: Restart the broker
   ansible.builtin.systemd:

@@ -7,13 +7,12 @@ broker_secure_client_port: "{{ 9094 + 10 * (broker_number | int - 1) }}"
 broker_secure_internal_port: "{{ 9095 + 10 * (broker_number | int - 1) }}"
 broker_http_port: "{{ 9404 + 10 * (broker_number | int - 1) }}"
 # The data_dirs are assigned to the brokers in turn. A broker also keeps the directories that it already has, in their
-# order, so that a change of data_dirs or brokers_per_host hides no replica. Releases before 0.3.0 support only one.
+# order, so that a change of data_dirs or brokers_per_host hides no replica.
 broker_dirs: >-
   {%- set index = broker_number | int - 1 -%}
   {%- set all = data_dirs | map('regex_replace', '$', '/broker-' ~ broker_id) | list -%}
   {%- set assigned = all[index::brokers_per_host | int] or [all[index % all | length]] -%}
-  {%- set dirs = (broker_known_dirs | select('in', all) | list + assigned) | unique | list -%}
-  {{ dirs if naru_version is version('0.3.0', '>=') else dirs[:1] }}
+  {{ (broker_known_dirs | select('in', all) | list + assigned) | unique | list }}
 # The directories that the broker really uses, because broker_settings can override them.
 broker_log_dirs: >-
   {{ (broker_settings['log.dirs'] | string).split(',') | map('trim') | select | list
@@ -21,7 +20,7 @@ broker_log_dirs: >-
 # The log and the token of a broker with several disks must not depend on one of them.
 broker_node_dir: "{{ broker_dirs[0] if broker_dirs | length == 1 else '/var/lib/naru/broker-' ~ broker_id }}"
 # The console is served on the HTTP port, and requires authentication in a secured cluster.
-broker_has_console: "{{ security_stage | int == 4 and naru_version is version('0.3.0', '>=') }}"
+broker_has_console: "{{ security_stage | int == 4 }}"
 # Without the token, a secured broker does not say why it is not ready or not safe to stop.
 broker_headers: "{{ {'Authorization': 'Bearer ' ~ metrics_token} if uses_metrics_token | bool else {} }}"
 # Replicas are spread over zones and, within a zone, over hosts.
@@ -77,9 +76,6 @@ service_files:
   - /etc/systemd/system/naru-broker@.service
   - /etc/systemd/system/naru-broker@{{ broker_id }}.service.d/ansible.conf
   - "{{ '/etc/naru/backup.env' if backup_environment else '' }}"
-
-spread_dir: /var/cache/naru/moves
-spread_brokers: "{{ groups.brokers | map('extract', hostvars, 'broker_ids') | flatten | sort }}"
 
 apply_program: /usr/local/naru/bin/naru
 apply_path: "{{ [ansible_inventory_sources | first | dirname, apply_file | expanduser] | path_join }}"

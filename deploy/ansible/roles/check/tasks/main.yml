@@ -9,10 +9,9 @@
   ansible.builtin.shell:
     cmd: |
       set -eo pipefail
-      # An earlier release lacks the command, but a later one may remain from before a downgrade.
+      # A host that this run does not change may lack the release.
       naru=/usr/local/naru-{{ naru_version }}/bin/naru
-      {% if naru_version is version('0.9.0', '>=') %}[ -x "$naru" ] || {% endif -%}
-      naru=$(printf '%s\n' /usr/local/naru-[0-9]*/bin/naru | sort -V | tail -n 1)
+      [ -x "$naru" ] || naru=$(printf '%s\n' /usr/local/naru-[0-9]*/bin/naru | sort -V | tail -n 1)
       {% if check_step == 'resume' %}
       [ -f {{ check_file }} ] || exit 0
       {% elif check_step == 'record' and not running_brokers and check_node is not defined %}
@@ -32,13 +31,10 @@
 
 - name: Report the result of naru check
   ansible.builtin.debug:
-    msg: >-
-      {{ ['This change is NOT CHECKED for lost data or leaders, which needs release 0.9.0 on ' ~ check_host ~ '.']
-         if is_missing | bool else lines }}
-  failed_when: check_result.rc | default(1) != 0 and not is_missing | bool
-  when: check_result is not skipped and lines | length > 0 and not (is_missing | bool and check_step != 'compare')
+    msg: "{{ lines }}"
+  failed_when: check_result.rc | default(1) != 0
+  when: check_result is not skipped and lines | length > 0
   vars:
-    is_missing: "{{ check_result.stderr | default('') is match('unknown command') }}"
     printed: "{{ check_result.stderr_lines | default([]) | reject('match', 'waiting: ') | list }}"
     # Ansible prints double quotes escaped, so the advice has none.
     lines: >-

@@ -23,11 +23,11 @@ disk_free_min_mb: 2048
 # "tls" enables encryption and authentication, and "plaintext" disables both. By default, a new cluster uses tls and an
 # installed cluster keeps its mode.
 security: ""
-# The stage of the migration to TLS, as described in secure.yml. A new cluster defaults to plaintext if it runs a
-# release before 0.2.0 or has custom listeners.
+# The stage of the migration to TLS, as described in secure.yml. A new cluster defaults to plaintext if it has
+# custom listeners.
 security_stage: >-
   {{ security_found if security_found | int >= 0 else 4 if security == 'tls' else 0 if security == 'plaintext'
-     or naru_version is version('0.2.0', '<') or 'listeners' in broker_settings | default({}) else 4 }}
+     or 'listeners' in broker_settings | default({}) else 4 }}
 # Directory on the control machine for the certificates, the keys and the password of the user admin.
 security_dir: "{{ ansible_inventory_sources | first | dirname }}/{{ cluster_name }}-security"
 # Additional names and addresses for a host's certificates, such as a load balancer.
@@ -36,7 +36,7 @@ certificate_names: []
 admin_password: ""
 # The token with which Prometheus reads the metrics that name topics. The lookup creates its file.
 metrics_token: "{{ lookup('stored_password', security_dir ~ '/metrics-token') }}"
-uses_metrics_token: "{{ security_stage | int >= 3 and naru_version is version('0.4.0', '>=') }}"
+uses_metrics_token: "{{ security_stage | int >= 3 }}"
 
 # Where the cluster is backed up: s3://BUCKET/PREFIX, or the path of a mount that all brokers share.
 backup_url: >-
@@ -65,13 +65,12 @@ reuse_security_dir: false
 give_up_dirs: []
 allow_settings: ""
 
-# An empty bind address covers IPv4 and IPv6. Nodes of earlier releases keep their address, so that they do not restart.
-all_interfaces: "{{ '' if naru_version is version('0.3.0', '>=') else '0.0.0.0' }}"
+# An empty bind address covers IPv4 and IPv6.
+all_interfaces: ""
 # Bind address of the HTTP ports (metrics, health and console). Prometheus and browsers must be able to reach it.
 http_host: >-
   {{ all_interfaces if groups.monitoring | default([]) or broker_has_console | default(false) | bool else '127.0.0.1' }}
-# Coordinators have no HTTP port before 0.2.0.
-coordinator_http_port: "{{ 9405 if naru_version is version('0.2.0', '>=') else -1 }}"
+coordinator_http_port: 9405
 
 # The services that connect.yml installs. `port` has the REST API, and `http_port` is for health checks and metrics.
 naru_services:

@@ -4,6 +4,7 @@
 #
 #   coordinator-stage, broker-stage   the security stage of a node; settings without a stage comment are in stage 0
 #   runs                              coordinator or broker
+#   release                           the version in /usr/local/naru
 #   meta                              the meta.json of the coordinator
 #   ca                                the ca.pem of the nodes, without line breaks
 
@@ -19,6 +20,7 @@
         meta=$(sed -n 's/^data[.]dir=//p' "$file")/meta.json
         [ "$kind" = broker ] || ! grep -qs '^{.*}$' "$meta" || printf 'meta %s\n' "$(cat "$meta")"
       done
+      readlink /usr/local/naru | sed -n 's/^.*naru-\([0-9]\)/release \1/p'
       [ ! -s ca.pem ] || printf 'ca %s\n' "$(tr -d '\r\n' < ca.pem)"
   register: common_installed
   changed_when: false

@@ -14,5 +14,7 @@ cluster_tool_options: >-
   {{- '' if loop.last else ',' }}
   {%- endfor %}{{ '' if security_found | int < 4 else ' --command-config /etc/naru/tools.properties' }}
 
+# Whether the release checks its ports and super.users at startup. Release 0.9 does not know network.trusted.
+refuses_open_ports: "{{ naru_version is version('0.10.0', '>=') }}"
 # Whether the REST API of Connect needs a password, and its metrics the token, even in a plaintext cluster.
-connect_has_password: "{{ naru_version is version('0.10.0', '>=') }}"
+connect_has_password: "{{ refuses_open_ports | bool }}"

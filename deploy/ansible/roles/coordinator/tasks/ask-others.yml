@@ -1,6 +1,6 @@
 ---
-# The HTTP ports may be bound to loopback, so each coordinator is queried from its own host. Release 0.1.0 has no HTTP
-# port, so an open client port counts as ready.
+# The HTTP ports may be bound to loopback, so each coordinator is queried from its own host. Without an HTTP
+# port, an open client port counts as ready.
 
 - name: Wait for the client ports of the other coordinators
   ansible.builtin.wait_for:

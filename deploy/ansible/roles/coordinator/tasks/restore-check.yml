@@ -5,9 +5,8 @@
   ansible.builtin.assert:
     that:
       - backup_url != ''
-      - naru_version is version('0.5.0', '>=')
       - naru_hosts is subset(ansible_play_hosts)
-    fail_msg: A restore needs backup_url, release 0.5.0 or later, and all hosts of the inventory, without --limit.
+    fail_msg: A restore needs backup_url, and all hosts of the inventory, without --limit.
     quiet: true
   run_once: true
 

@@ -5,9 +5,9 @@
   ansible.builtin.uri:
     url: http://127.0.0.1:{{ coordinator_http_port }}/v1/can-restart
     return_content: true
-    status_code: [200, 503, 404, -1]
+    status_code: [200, 503, -1]
   register: coordinator_can_restart
-  until: coordinator_can_restart.status in [200, 404]
+  until: coordinator_can_restart.status == 200
   retries: "{{ wait_seconds | int // 5 }}"
   delay: 5
   failed_when: false
@@ -15,7 +15,7 @@
 
 - name: Check that the coordinator is safe to stop
   ansible.builtin.assert:
-    that: coordinator_can_restart.status in [200, 404]
+    that: coordinator_can_restart.status == 200
     fail_msg: >-
       The coordinator on {{ inventory_hostname }} was not stopped, because the majority could be lost. Start the other
       coordinators first (sudo systemctl start naru-coordinator). Response: {{ coordinator_can_restart.content |
@@ -23,7 +23,7 @@
     quiet: true
   when: coordinator_rank | int > 0
 
-# A coordinator that is not ready cannot judge the quorum, and release 0.1.0 has no /v1/can-restart.
+# A coordinator that is not ready cannot judge the quorum.
 - name: Check each of the other coordinators
   ansible.builtin.include_tasks: ask-others.yml
-  when: coordinator_rank | int == 0 or coordinator_can_restart.status == 404
+  when: coordinator_rank | int == 0

@@ -1,6 +1,14 @@
 ---
 # Checks the release before the host is changed. A release from a URL is downloaded to /var/tmp for the check.
 
+- name: Check that the playbooks support the release
+  ansible.builtin.assert:
+    that: naru_version is version('0.9.0', '>=')
+    fail_msg: >-
+      These playbooks need release 0.9.0 or later, but naru_version is {{ naru_version }}. Use the playbooks in the
+      archive of that release, or see docs/operations/upgrading.md.
+    quiet: true
+
 - name: Check whether the release is installed
   ansible.builtin.stat:
     path: "{{ release_directory }}"

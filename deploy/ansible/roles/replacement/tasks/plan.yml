@@ -14,12 +14,6 @@
     fail_msg: Run replace-host.yml without --limit. Delete the hosts that will not return from the inventory.
     quiet: true
 
-- name: Check the release
-  ansible.builtin.assert:
-    that: naru_version is version('0.6.0', '>=')
-    fail_msg: replace-host.yml needs release 0.6.0 or later. Follow the steps in docs/operations/ansible-hosts.md.
-    quiet: true
-
 - name: Check that the coordinators have a leader
   ansible.builtin.assert:
     that: common_quorum.rc | default(1) == 0

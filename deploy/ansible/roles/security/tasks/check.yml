@@ -34,14 +34,6 @@
           {{ security_stage }}. Remove that variable, and use secure.yml to change the stage.
         quiet: true
 
-    - name: Check that the release supports TLS
-      ansible.builtin.assert:
-        that: security_stage | int == 0 or naru_version is version('0.2.0', '>=')
-        fail_msg: >-
-          Release {{ naru_version }} supports neither TLS nor authentication. Use 0.2.0 or later, or set
-          security=plaintext for a new cluster.
-        quiet: true
-
 - name: Check the certificates and create any that are missing
   ansible.builtin.include_tasks: certificates.yml
   when: security_stage | int > 0
@@ -56,5 +48,5 @@
             else ' Port 9092 is closed. A new cluster opens it if the inventory has security=plaintext.') }}{{
          ' The console is at https://' ~ hostvars[groups.brokers[0]].advertised_host | default(groups.brokers[0])
          ~ ':9404/console; sign in as admin with the password in ' ~ security_password_file ~ '.'
-         if security_stage | int == 4 and naru_version is version('0.3.0', '>=') else '' }}
+         if security_stage | int == 4 else '' }}
   run_once: true

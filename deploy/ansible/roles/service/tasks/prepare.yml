@@ -22,8 +22,8 @@
 
 - name: Check that there is a cluster
   ansible.builtin.assert:
-    that: security_found | int >= 0 and naru_version is version('0.3.0', '>=')
-    fail_msg: Connect and the schema registry need a cluster of release 0.3.0 or later. Install it with site.yml.
+    that: security_found | int >= 0
+    fail_msg: Connect and the schema registry need a cluster. Install it with site.yml.
     quiet: true
 
 - name: Check that the services keep their state
