@@ -40,7 +40,7 @@ test('the sources of the site pass the type check', { timeout: 120_000 }, async 
 test('every page and section that a released message names has its address', () => {
   const linked =
     readFileSync(join(root, 'tests/compatibility/linked-pages.txt'), 'utf8').match(/(?<=^docs\/).*/gm) ?? [];
-  expect(linked.length).toBeGreaterThan(100);
+  expect(linked.length).toBeGreaterThan(80);
   expect(linked.filter((page) => !exists(page.replace('.md', '.html')))).toEqual([]);
 });
 

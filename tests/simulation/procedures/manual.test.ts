@@ -17,7 +17,12 @@ const simulated: Readonly<Record<string, readonly FaultKind[] | string>> = {
   'console-messages.md: Copy and download': 'It copies records to the browser',
   'containers.md: Replacing a Kafka image': 'It starts a new cluster',
   'coordinators.md: Remove a coordinator': ['abandon-coordinator'],
-  'coordinators.md: Replace a coordinator': ['reinstall-coordinator', 'replace-coordinator', 'abandon-coordinator'],
+  'coordinators.md: Replace a coordinator': [
+    'reinstall-coordinator',
+    'replace-coordinator',
+    'recycle-coordinator',
+    'abandon-coordinator',
+  ],
   'coordinators.md: Snapshots': 'procedures/recovery.test.ts',
   'disks.md: Replace a disk': ['replace-disk'],
   'disks.md: Add or remove a directory': ['move-files', 'replace-disk'],
@@ -36,7 +41,6 @@ const simulated: Readonly<Record<string, readonly FaultKind[] | string>> = {
   'restore.md: Choose what to restore': 'backup/restored-run.ts',
   'restore.md: Applications after a restore': 'backup/restored-run.ts',
   'restore.md: Restore a local cluster': 'backup/restored-run.ts',
-  'upgrading.md: Replacing a coordinator during an upgrade': ['recycle-coordinator'],
 };
 
 test('each procedure of the manual that replaces, copies, moves or restores a node or a disk is simulated', () => {

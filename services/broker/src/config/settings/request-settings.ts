@@ -29,7 +29,7 @@ export const requestSettings = {
   },
 } as const satisfies Settings;
 
-/** Limits for requests that are small but expensive. See docs/operations/limits.md. */
+/** Limits for requests that are small but expensive. See docs/reference/limits.md. */
 export const requestLimitSettings = {
   'batch.max.decoded.bytes': {
     type: 'int',
