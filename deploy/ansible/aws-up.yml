@@ -30,4 +30,4 @@
       ansible.builtin.debug:
         msg:
           - "Brokers: {{ groups.brokers | sort | join(', ') }}"
-          - "SOCKS proxy for the console, and tunnel to Grafana: {{ aws_bastion_ssh }} -N -D 1080 -L 3000:127.0.0.1:3000"
+          - "SOCKS proxy for the console, tunnel to Grafana: {{ aws_bastion_ssh }} -N -D 1080 -L 3000:127.0.0.1:3000"
