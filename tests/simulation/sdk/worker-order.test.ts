@@ -1,7 +1,8 @@
 // Q9 with the SDK's worker and complete simulated brokers.
 import assert from 'node:assert/strict';
 import { PostponeError, UnrecoverableError, UnsupportedVersionError } from '@naru/client';
-import { expect, test } from 'vitest';
+import { shares } from '@naru/rpc';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { eventually, numbers, type Stage } from '../../conformance/on-kafka/stage.ts';
 import { accepted, createQueue, setGroup, startWorker } from '../../conformance/on-kafka/worker.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
@@ -100,6 +101,20 @@ test.each([
     expect(outcomes).toEqual([]);
   }),
 );
+
+test('a worker runs nothing on a broker that is too old to know the order', () =>
+  withSdk('naru', async (stage) => {
+    const { decode } = shares.ShareFetchResponse;
+    onTestFinished(() => void vi.restoreAllMocks());
+    vi.spyOn(shares.ShareFetchResponse, 'decode').mockImplementation((...input) => ({
+      ...decode(...input),
+      revision: 1,
+    }));
+    await createQueue(stage, 'q', ['job']);
+    const { worker, outcomes } = startWorker(stage, 'q', ordered);
+    await expect(worker.done).rejects.toThrow(/upgrade it to 0.9.0/);
+    expect(outcomes).toEqual([]);
+  }));
 
 test('an outage keeps the order', () =>
   withSdk('naru', async (stage, { sim }) => {

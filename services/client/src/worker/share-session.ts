@@ -24,7 +24,7 @@ export interface SessionParts extends LockEvents {
   /** A stale delivery has taken so long, as in a stalled process, that other workers may have run its jobs. */
   onJobs(jobs: readonly Job[], isStale: boolean): void;
   /** Called with what each delivery reveals about the group's settings. */
-  onSettings(settings: Pick<shares.ShareFetchResponse, 'lockDurationMs' | 'readCommitted'>): void;
+  onSettings(settings: Pick<shares.ShareFetchResponse, 'lockDurationMs' | 'readCommitted' | 'revision'>): void;
   /** The session has ended, or a partition has left it. */
   onError(error: KafkaError): void;
 }

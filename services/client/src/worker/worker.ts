@@ -144,6 +144,11 @@ export class Worker<K = Buffer, V = Buffer> {
       start: this.#sessionStart(),
       prepare: (brokerId) => (isKafka() ? settings?.secureAt(brokerId) : undefined),
       onSettings: (applied) => {
+        // Such a leader would ignore `orderBy`.
+        if (!isKafka() && (applied.revision ?? 0) < 2)
+          this.#fail(
+            new UnsupportedVersionError('the broker is too old for this worker: upgrade it to 0.9.0 or later'),
+          );
         this.#lockDurationMs = applied.lockDurationMs || this.#lockDurationMs;
         if (config.insistsOnCommitted && !isKafka() && !applied.readCommitted) this.#fail(uncommittedError(config));
       },
