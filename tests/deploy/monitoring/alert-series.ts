@@ -42,10 +42,7 @@ export function alertTests(): SeriesTest[] {
 }
 
 function testOf({ alert, annotations }: Rule, series: Case): SeriesTest {
-  // A broker without metrics for each directory has no such label.
-  const named = Array.from(annotations.summary.matchAll(/\$labels\.(\w+)/g), ([, name]) => name).filter(
-    (name) => name !== 'directory' || Object.keys(series).join().includes(name),
-  );
+  const named = Array.from(annotations.summary.matchAll(/\$labels\.(\w+)/g), ([, name]) => name);
   const firing = `ALERTS{${[`alertname="${alert}"`, 'alertstate="firing"', ...named.map((name) => `${name}!=""`)]}}`;
   const wasEverFaulty = clusters.filter(({ states }) => states.includes('faulty')).map(({ labels }) => labels);
   const minutes = phasesCount * phaseMinutes;
