@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import { ServerProcess } from '../tests/connect/harness/server-process.ts';
 import { type Settings, WorkerProcess } from '../tests/connect/harness/worker-process.ts';
 import { mavenClassPath } from '../tests/harness/installed.ts';
 import { writeProperties } from '../tests/harness/node-process.ts';
@@ -33,22 +32,4 @@ export async function startStandalone(command: readonly string[], settings: Sett
   const isReady = async (): Promise<boolean> => (await worker.request('GET', '/health')).status === 200;
   await worker.start({ command: [...command, file], isReady });
   return worker;
-}
-
-export async function startRegistry(bootstrapServers: string): Promise<ServerProcess & { readonly url: string }> {
-  const registry = new ServerProcess('registry');
-  const url = `http://127.0.0.1:${await freePort()}`;
-  const settings = { listeners: url, 'kafkastore.bootstrap.servers': bootstrapServers };
-  const file = writeProperties(join(registry.directory, 'registry.properties'), settings);
-  const isReady = async (): Promise<boolean> => (await fetch(`${url}/subjects`)).ok;
-  await registry.start({ command: [launcher('naru'), 'schema-registry', file], isReady });
-  return Object.assign(registry, { url });
-}
-
-export function avroConverters(registryUrl: string): Settings {
-  const settings = ['key', 'value'].flatMap((part) => [
-    [`${part}.converter`, 'AvroConverter'],
-    [`${part}.converter.schema.registry.url`, registryUrl],
-  ]);
-  return Object.fromEntries(settings);
 }
