@@ -472,14 +472,6 @@ export const catalogueMutants: readonly Mutant[] = [
     test: 'tests/simulation/addresses/exchanges.test.ts',
   },
   {
-    name: 'commit-open-records',
-    file: 'services/client/src/consumer/partition-progress.ts',
-    line: 'if (mark !== undefined && mark.offset < first.offset) first = mark;',
-    wrong: '',
-    guard: 'row 117',
-    test: 'services/client/src/consumer/loops.test.ts',
-  },
-  {
     name: 'never-yield-to-timers',
     file: 'services/client/src/rules/event-loop-share.ts',
     line: 'if (askedMs < this.#untilMs) return undefined;',

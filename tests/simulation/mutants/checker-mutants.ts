@@ -438,4 +438,13 @@ export const checkerMutants: readonly Mutant[] = [
     guard: 'row 106: B8',
     test: 'tests/simulation/tiering/lost-objects.test.ts',
   },
+  // The model of the generated applications.
+  {
+    name: 'commit-open-records',
+    file: 'services/client/src/consumer/partition-progress.ts',
+    line: 'if (mark !== undefined && mark.offset < first.offset) first = mark;',
+    wrong: '',
+    guard: 'row 117',
+    test: 'tests/simulation/applications/applications.test.ts',
+  },
 ];
