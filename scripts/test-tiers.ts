@@ -21,10 +21,8 @@ type Pattern = string | RegExp;
 
 /** The system tests that `npm test` runs in addition to the unit tests. */
 const smoke = [
-  'tests/simulation/applications/applications.test.ts',
-  'tests/streams/golden.test.ts',
+  'tests/simulation/applications/sample.test.ts',
   'tests/connect/formats/golden.test.ts',
-  'tests/compatibility/formats/formats.test.ts',
   'tests/deploy/ansible/includes.test.ts',
   'tests/deploy/edits/cases.test.ts',
   'tests/processes/leader-failover.test.ts',
@@ -98,11 +96,24 @@ const slow = [
 const simulation = [
   'tests/simulation/',
   'tests/streams/',
-  /^services\/.*\.(simulation|faults)\.test\.ts$/,
-  // Each of these takes more than six seconds.
+  /^services\/.*\.(simulation|faults|property)\.test\.ts$/,
+  // Each of these takes about three seconds or more.
   'packages/kafka-protocol/src/messages.test.ts',
+  'packages/raft/testing/simulation.test.ts',
   'packages/rpc/src/socket/socket-rpc.test.ts',
+  'packages/runtime/src/certificates/stores.test.ts',
+  'services/broker/src/controller/core/reassignment.test.ts',
+  'services/broker/src/log/compaction/cleaner.test.ts',
+  'services/broker/src/log/compaction/removals.test.ts',
   'services/broker/src/log/damage-at-rest.test.ts',
+  'services/broker/src/log/lost-files.test.ts',
+  'services/broker/src/log/recovery.test.ts',
+  'services/broker/src/log/segment/segment-file.test.ts',
+  'services/broker/src/replication/slow-hosts/slow-host-monitor.test.ts',
+  'services/cli/src/apply/cluster-file.test.ts',
+  'services/client/src/producer/linger.test.ts',
+  'services/connect/src/converters/protobuf/numbers.test.ts',
+  'services/connect/src/converters/round-trip.test.ts',
 ];
 
 const system = [
@@ -110,7 +121,9 @@ const system = [
   /\.system\.test\.ts$/,
   'scripts/ci/ci.test.ts',
   // These start many processes in sequence.
+  'packages/service-process/src/full-heap.test.ts',
   'services/broker/src/main.test.ts',
+  'services/cli/src/commands/logs.test.ts',
   'services/coordinator/src/main.test.ts',
   'tests/manual/quick-start.test.ts',
   'tests/processes/interrupted-runs.test.ts',

@@ -75,7 +75,7 @@ export const searches: readonly Search[] = [
   },
   {
     name: 'properties',
-    description: 'Property tests with new cases',
+    description: 'The quick property tests with new cases',
     command: 'NARU_TEST_SEED={seed} npm test',
     minutes: 2,
   },

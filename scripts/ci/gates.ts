@@ -64,8 +64,11 @@ const common: readonly Stage[] = [
     command: 'npm run check',
     minutesMax: 5,
   },
-  { ...tier('quick', 'Unit and property tests', 12), name: 'tests', command: 'npm test', programs: [] },
-  { ...tier('simulation', 'Scenarios on simulated clusters', 20), programs: [] },
+  { ...tier('quick', 'Unit tests', 12), name: 'tests', command: 'npm test', programs: [] },
+  {
+    ...tier('simulation', 'Scenarios on simulated clusters, and the slower unit and property tests', 20),
+    programs: [],
+  },
   {
     ...tier('system', 'The quick start, and the unit tests that need a program or a device', 10),
     programs: ['openssl', 'logrotate', ...faults],

@@ -23,7 +23,7 @@ export async function recordedLines(file: string): Promise<string[]> {
 
 const blockBytes = 512;
 
-/** Extracts an archive without `tar`, which `npm test` must not need. The top folder of an npm package is removed. */
+/** Extracts an archive without the program `tar`. The top folder of an npm package is removed. */
 export async function extract(archive: string, directory: string): Promise<void> {
   const bytes = gunzipSync(await readFile(archive));
   let longName: string | undefined;
