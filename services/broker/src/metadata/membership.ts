@@ -7,6 +7,7 @@ import type { Impairments } from './impairments.ts';
 import type { LogEnds } from './log-ends.ts';
 import { isAlive } from './metadata-image.ts';
 import type { MetadataPublisher } from './metadata-publisher.ts';
+import { expelOldBrokers, refuseOldBrokers } from './old-brokers.ts';
 import type { Member } from './partition-state.ts';
 import {
   type BrokerIdentity,
@@ -93,6 +94,7 @@ export class ClusterMembership {
     this.#options = options;
     this.#identity = options.identity;
     this.#clusterId = options.clusterId;
+    options.publisher.subscribe((image) => this.#session && expelOldBrokers(this.#session, image, options.logger));
   }
 
   /** Undefined before `start` and while an expired session is being replaced. */
@@ -253,11 +255,13 @@ export class ClusterMembership {
         void session.close().catch(() => {});
         this.#self = undefined;
         this.#session = undefined;
-        if (!isCoordinatorError(error) && !(isIdTaken(error) && waitedMs < idTakenWaitMs)) throw error;
+        const code = error instanceof RegistrationError ? error.code : undefined;
+        const mayEnd = code === 'old-brokers' || (code === 'broker-id-taken' && waitedMs < idTakenWaitMs);
+        if (!isCoordinatorError(error) && !mayEnd) throw error;
         const delayMs = backoffMs(retry, retryMinMs, retryMaxMs);
         logger.warn({ err: error, retryMs: delayMs }, 'could not register with the coordinators; retrying');
         await sleep(timers, delayMs, this.#abort.signal);
-        waitedMs += delayMs;
+        if (code !== 'old-brokers') waitedMs += delayMs;
       }
     }
   }
@@ -265,6 +269,7 @@ export class ClusterMembership {
   async #joinThrough(session: CoordinatorSession): Promise<Member> {
     const { publisher, logger, process } = this.#options;
     await this.#checkCluster(session);
+    if (!process.hasRegistered) await refuseOldBrokers(session, this.#identity.brokerId);
     const registered = this.#identity;
     const { brokerId } = registered;
     const incarnation = { ...registered, logEnds: this.#options.logEnds?.() };
@@ -369,8 +374,4 @@ export class ClusterMembership {
       for (const listener of this.#listeners) listener.onFatal?.(fatal);
     });
   }
-}
-
-function isIdTaken(error: unknown): boolean {
-  return error instanceof RegistrationError && error.code === 'broker-id-taken';
 }

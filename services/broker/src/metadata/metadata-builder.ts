@@ -13,6 +13,7 @@ import { decodeUser, decodeUserSecret, type UserImage } from './user-image.ts';
 import {
   decodeAbsence,
   decodeBroker,
+  decodeClaimSession,
   decodeClusterId,
   decodeConfig,
   decodeController,
@@ -172,8 +173,10 @@ class ImageBuilder {
   #putOfBroker({ kind, brokerId }: Extract<ZnodeSubject, { brokerId: number }>, { path, data, stat }: Znode): void {
     if (kind === 'broker') this.#putBroker(brokerId, path, data, stat);
     else if (kind === 'broker-away') this.#map('absences').set(brokerId, decodeAbsence(path, data));
-    else if (kind === 'broker-location') this.#map('locations').set(brokerId, decodeLocation(path, data));
-    else this.#map('directories').set(brokerId, { ...decodeDirectory(path, data), since: stat.mzxid });
+    else if (kind === 'broker-location') {
+      const claimZxid = decodeClaimSession(path, data) === undefined ? undefined : stat.mzxid;
+      this.#map('locations').set(brokerId, { ...decodeLocation(path, data), claimZxid });
+    } else this.#map('directories').set(brokerId, { ...decodeDirectory(path, data), since: stat.mzxid });
   }
 
   #putBroker(brokerId: number, path: string, data: Uint8Array, stat: Stat): void {

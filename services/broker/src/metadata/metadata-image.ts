@@ -36,7 +36,7 @@ export interface MetadataImage {
    */
   readonly absences: ReadonlyMap<number, BrokerAbsence>;
   /** Includes brokers that are down. Releases before 0.6.0 do not write their location. */
-  readonly locations: ReadonlyMap<number, BrokerLocation>;
+  readonly locations: ReadonlyMap<number, LocationImage>;
   readonly topics: SharedMap<TopicImage>;
   /** Topic names by topic id; see `topicById`. */
   readonly topicNames: ReadonlyMap<string, string>;
@@ -83,6 +83,11 @@ export interface BrokerImage extends BrokerRegistration {
   readonly epoch: number;
   /** Version of the registration's content within this incarnation. */
   readonly version: number;
+}
+
+export interface LocationImage extends BrokerLocation {
+  /** The zxid of the write, if it names its session. */
+  readonly claimZxid?: Zxid | undefined;
 }
 
 export interface DirectoryImage extends DirectoryRecord {

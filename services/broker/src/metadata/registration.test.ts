@@ -49,7 +49,7 @@ describe('registration', () => {
     cluster.kill(1);
     await cluster.start(1, { rack: 'b' });
     cluster.kill(1);
-    expect(cluster.image.locations.get(1)).toEqual({ endpoints: identityOf(1).endpoints, rack: 'b' });
+    expect(cluster.image.locations.get(1)).toMatchObject({ endpoints: identityOf(1).endpoints, rack: 'b' });
     expect(cluster.image.directories.get(1)?.since).toBe(first);
   });
 

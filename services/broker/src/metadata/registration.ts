@@ -29,9 +29,9 @@ const formerDirectoriesMax = 16;
 /** The broker cannot register. The operator must resolve `broker-id-taken`. */
 export class RegistrationError extends Error {
   override readonly name = 'RegistrationError';
-  readonly code: 'broker-id-taken' | 'contended';
+  readonly code: 'broker-id-taken' | 'old-brokers' | 'contended';
 
-  constructor(code: 'broker-id-taken' | 'contended', message: string) {
+  constructor(code: RegistrationError['code'], message: string) {
     super(message);
     this.code = code;
   }
@@ -212,7 +212,7 @@ async function directoryWrite(session: CoordinatorSession, identity: BrokerIdent
 }
 
 /** An unreadable id is treated as that of another directory or process, so earlier ISR memberships are not trusted. */
-function readable<Value>(decode: () => Value): Value | undefined {
+export function readable<Value>(decode: () => Value): Value | undefined {
   try {
     return decode();
   } catch {

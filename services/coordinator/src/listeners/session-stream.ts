@@ -9,6 +9,7 @@ import { pathProblem } from '../tree/path.ts';
 import { writeProblem } from '../tree/tree.ts';
 import type { TreeMachine } from '../tree/tree-machine.ts';
 import type { ClientRoles } from './client-roles.ts';
+import { refuseOldBroker } from './old-brokers.ts';
 import type { ReadBarrier } from './read-barrier.ts';
 import type { Slot } from './request-slot.ts';
 import type { SessionExpiry, SessionHolder } from './session-expiry.ts';
@@ -240,7 +241,7 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
   #onWrite(xid: number, request: WriteRequest): void {
     const slot: Slot = { kind: 'write', propose: undefined, response: undefined };
     const problem = writeProblem(request.steps);
-    const refusal = this.#services.roles.refuseWrite(this.#peer, request.steps);
+    const refusal = this.#services.roles.refuseWrite(this.#peer, request.steps) ?? refuseOldBroker(request.steps);
     if (problem !== undefined) slot.response = this.#failure(xid, 'limit-exceeded', problem);
     // The protocol has no error code for a missing permission, and a client retries after an unknown one.
     else if (refusal !== undefined) slot.response = this.#failure(xid, 'invalid-path', refusal);
