@@ -246,7 +246,6 @@ function fetch(world: World, id: number): World {
     uncomparedEpoch: state.uncomparedEpoch,
     abandonedEpochs: state.abandonedEpochs,
     isUnconfirmed,
-    mayRefuse: true,
   };
   const verdict = judgeTruncation(
     { to, logEndOffset, highWatermark: own.highWatermark, lastEpoch, isSuperseded },

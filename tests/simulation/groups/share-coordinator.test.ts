@@ -1,13 +1,11 @@
 // The coordinator's side of share groups. These tests take the part of the partition's leader.
 import { Client } from '@naru/client';
-import { openSession } from '@naru/coordinator-client';
 import { apis, kafkaError } from '@naru/kafka-protocol';
 import type { shareState } from '@naru/rpc';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { writeTo } from '../../../services/broker/src/groups/coordinator/group-offsets.ts';
 import type { GroupShard } from '../../../services/broker/src/groups/coordinator/group-shard.ts';
 import { offsetsTopic } from '../../../services/broker/src/groups/coordinator/offsets-topic.ts';
-import { paths } from '../../../services/broker/src/metadata/znode-paths.ts';
 import { checkGroupsAreTheirLogs } from '../checkers/groups.ts';
 import { batch, call, cluster, connect, idOf, produce, start, topic } from '../kafka-wire/wire-world.ts';
 
@@ -227,24 +225,7 @@ test('a group id belongs to one kind of group until the group is deleted', async
   expect([await heartbeat(0), await reset(0)].map(errorOf)).toEqual(Array(2).fill('GROUP_ID_NOT_FOUND'));
 });
 
-test('beside an earlier release: no new share group, and a group that it wrote destroys no progress', async () => {
-  const session = await done(openSession(cluster.client.runtime, { servers: ['c1:2181'] }));
-  const path = paths.broker(2);
-  const current = String(Buffer.from((await done(session.getData(path)))?.data ?? []));
-  const levelWith = async (registration: string): Promise<number | undefined> => {
-    await done(session.write([{ kind: 'set-data', path, data: Buffer.from(registration), version: -1 }]));
-    await cluster.sim.runFor(500);
-    const { finalizedFeatures } = await ask(apis.apiVersions, 4, {
-      clientSoftwareName: 'a',
-      clientSoftwareVersion: '1',
-    });
-    return finalizedFeatures.find(({ name }) => name === 'share.version')?.maxVersionLevel;
-  };
-  expect(await levelWith(current.replace('share_groups', 'another'))).toBeUndefined();
-  for (const response of [await heartbeat(0), await reset(0)]) {
-    expect(response).toMatchObject({ errorCode: 35, errorMessage: 'Share groups need an upgrade of broker 2.' });
-  }
-  expect(await levelWith(current)).toBe(2);
+test('a group that an earlier release has stored under the same id destroys no progress', async () => {
   await consume();
   const value = { offset: 1, leaderEpoch: 0, metadata: '', commitTimestampMs: 2 ** 50 };
   await done(writeTo(shard(), [{ kind: 'offset', group: groupId, topic, partition: 0, value }]));

@@ -1,5 +1,4 @@
 import { Client } from '@naru/client';
-import { openSession } from '@naru/coordinator-client';
 import { errorCodes, streamsStatusCodes } from '@naru/kafka-protocol';
 import { groupMethods, type groups } from '@naru/rpc';
 import { afterEach, expect, test } from 'vitest';
@@ -8,7 +7,6 @@ import type { GroupShard } from '../../../services/broker/src/groups/coordinator
 import { offsetsTopic } from '../../../services/broker/src/groups/coordinator/offsets-topic.ts';
 import { taskSet } from '../../../services/broker/src/groups/streams/task-set.ts';
 import { counting } from '../../../services/broker/src/groups/streams/testing/topologies.ts';
-import { paths } from '../../../services/broker/src/metadata/znode-paths.ts';
 import { Acls, everything, everythingBut } from '../access/acls.ts';
 import { checkGroupsAreTheirLogs } from '../checkers/groups.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
@@ -170,23 +168,10 @@ test('internal topics are created with the permissions of the member, and hidden
   });
 });
 
-test('beside an earlier release: no new streams group, and a group that it wrote under the same id wins', async () => {
+test('a group that an earlier release has stored under the same id wins', async () => {
   await startCluster(3);
   await prepare();
-  const session = await done(openSession(cluster.client.runtime, { servers: ['c1:2181'] }));
-  const path = paths.broker(2);
-  const data = Buffer.from((await done(session.getData(path)))?.data ?? []);
-  const register = async (data: Buffer): Promise<void> => {
-    await done(session.write([{ kind: 'set-data', path, data, version: -1 }]));
-    await cluster.sim.runFor(500);
-  };
-  await register(
-    Buffer.from(JSON.stringify({ ...JSON.parse(String(data)), features: undefined, streams_groups: undefined })),
-  );
   const a = new Member('a');
-  const errorMessage = 'Streams groups need an upgrade of broker 2.';
-  expect(await done(a.send())).toMatchObject({ errorCode: errorCodes.UNSUPPORTED_VERSION, errorMessage });
-  await register(data);
   await settle(a);
   const value = {
     protocolType: 'consumer',

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { brokersWithout, decodeFeatures, encodeFeatures, supportedFeatures, supports } from './features.ts';
+import { brokersWithout, decodeFeatures, supportedFeatures, supports } from './features.ts';
 import { encodeJson, ZnodeFields } from './znode-fields.ts';
 
 const decode = (fields: object) => decodeFeatures(ZnodeFields.parse('/brokers/ids/1', encodeJson(fields)));
@@ -8,10 +8,6 @@ describe('feature levels', () => {
   test('of releases without the table follow from their boolean fields', () => {
     expect(decode({})).toEqual({});
     expect(decode({ transactions: true, streams_groups: true })).toEqual({ transactions: 1, streams_groups: 1 });
-  });
-
-  test('are also written as the boolean fields that release 0.2.0 reads', () => {
-    expect(encodeFeatures(supportedFeatures)).toMatchObject({ transactions: true, streams_groups: true });
   });
 
   test('of a later release are kept, and include the lower levels', () => {

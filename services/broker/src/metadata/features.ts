@@ -63,7 +63,7 @@ export type Feature = keyof typeof supportedFeatures;
 /** Levels by feature name. A later release may list features that this release does not support. */
 export type FeatureLevels = Readonly<Record<string, number>>;
 
-/** Release 0.2.0 writes and reads these features as boolean fields outside the table. */
+/** Release 0.2.0 has stored these features as boolean fields in `/brokers/directories`. */
 const flaggedFeatures: readonly Feature[] = ['transactions', 'streams_groups'];
 
 export function supports(features: FeatureLevels | undefined, feature: Feature, level = 1): boolean {
@@ -87,12 +87,6 @@ export function upgradeFor(
 ): string | undefined {
   const ids = brokersWithout(brokers, feature, level);
   return ids.length === 0 ? undefined : `an upgrade of ${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')}`;
-}
-
-/** The fields of a znode that hold feature levels. */
-export function encodeFeatures(features: FeatureLevels): Record<string, unknown> {
-  const flags = flaggedFeatures.filter((feature) => supports(features, feature)).map((feature) => [feature, true]);
-  return { ...Object.fromEntries(flags), features };
 }
 
 export function decodeFeatures(fields: ZnodeFields): FeatureLevels {

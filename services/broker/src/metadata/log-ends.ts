@@ -36,7 +36,7 @@ export function encodeLogEnds(ends: LogEnds): Record<string, number[]> {
   );
 }
 
-/** The `proven` ends have a field of their own, which earlier releases ignore. Undefined if there are none. */
+/** The `proven` ends have a field of their own. Undefined if there are none. */
 export function encodeProvenEnds(ends: LogEnds): Record<string, number[]> | undefined {
   const topics = new Map<string, Map<number, LogEnd>>();
   for (const [topicId, partitions] of ends) {

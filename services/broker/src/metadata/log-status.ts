@@ -1,4 +1,3 @@
-import { supports } from './features.ts';
 import { emptyLogEnd, type LogEnd } from './log-ends.ts';
 import { type BrokerImage, isAlive, type MetadataImage, type PartitionImage, topicById } from './metadata-image.ts';
 import { noLeader } from './partition-state.ts';
@@ -51,9 +50,7 @@ export function isEndOutdated({ epoch, logEndsZxid = 0 }: BrokerImage, { state, 
 
 /** Whether the broker is about to report the end of this log again, provided that the partition has no leader. */
 export function isEndDue(broker: BrokerImage | undefined, partition: PartitionImage): boolean {
-  return (
-    broker?.logEnds !== undefined && supports(broker.features, 'current_log_ends') && isEndOutdated(broker, partition)
-  );
+  return broker?.logEnds !== undefined && isEndOutdated(broker, partition);
 }
 
 /** The number of live ISR members with an intact log, without the given broker. */

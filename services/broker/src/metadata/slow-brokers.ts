@@ -1,5 +1,4 @@
 import { groupBy } from '@naru/runtime';
-import { brokersWithout } from './features.ts';
 import type { BrokerImage } from './metadata-image.ts';
 import { concerns, isFault, type SlowReport, slowStages } from './slow-reports.ts';
 
@@ -8,9 +7,9 @@ type Brokers = ReadonlyMap<number, BrokerImage>;
 /** Bounds the probes of a broker in a large cluster. */
 const neighboursMax = 8;
 
-/** Two brokers cannot tell which of them is at fault, and earlier releases would not keep a slow broker aside. */
+/** Two brokers cannot tell which of them is at fault. */
 export function canCompare(brokers: Brokers): boolean {
-  return brokers.size >= 3 && brokersWithout(brokers, 'slow_brokers').length === 0;
+  return brokers.size >= 3;
 }
 
 /** The brokers that probe this broker and that it probes: the nearest ones in the ring of broker ids. */

@@ -6,7 +6,7 @@ import type { ZnodeFields } from './znode-fields.ts';
  * - `silent`: the operation does not complete at all.
  * - `slow`: it takes much longer than on other brokers.
  * - `recovering`: it has been normal again, but not for long enough.
- * - An excuse: it is slow, but the broker is not set aside. Releases before 0.9.0 ignore such a report.
+ * - An excuse: it is slow, but the broker is not set aside.
  */
 export const slowStages = ['silent', 'slow', 'recovering', 'load', 'burst', 'work'] as const;
 

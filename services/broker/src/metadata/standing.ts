@@ -1,4 +1,3 @@
-import { brokersWithout } from './features.ts';
 import { cannotFollow, isFailedOrRecovering } from './impairments.ts';
 import { reportedLog } from './log-status.ts';
 import { isAlive, type MetadataImage } from './metadata-image.ts';
@@ -76,6 +75,5 @@ export function faultsOf(image: MetadataImage, set: ReplicaSet, brokerIds: reado
 /** A replica that has left the ISR for another reason joins it once, so that the controller records it (R12). */
 function staysAside(image: MetadataImage, set: ReplicaSet, brokerId: number): boolean {
   const isRecorded = set.aside?.some((member) => member.brokerId === brokerId && isAlive(image, member));
-  if (!isRecorded && brokersWithout(image.brokers, 'slow_brokers', 2).length === 0) return false;
-  return replicaSetAside(image, set) === brokerId;
+  return isRecorded === true && replicaSetAside(image, set) === brokerId;
 }

@@ -1,5 +1,5 @@
 import { type Endpoint, formatEndpointUri, parseEndpointUri, securityProtocols } from './endpoint.ts';
-import { decodeFeatures, encodeFeatures, type FeatureLevels } from './features.ts';
+import { decodeFeatures, type FeatureLevels } from './features.ts';
 import { decodeImpairments, encodeImpairments, type Impairments } from './impairments.ts';
 import { decodeLogEnds, encodeLogEnds, encodeProvenEnds, type LogEnds } from './log-ends.ts';
 import type { EpochRange } from './partition-state.ts';
@@ -16,7 +16,7 @@ export interface BrokerLocation {
 
 /** `/brokers/ids/N`: the registration of a broker; exists as long as its session. */
 export interface BrokerRegistration extends BrokerLocation {
-  /** `host.id`. Earlier releases register none, so read it with `hostsOf`. */
+  /** `host.id`. */
   readonly hostId?: string | undefined;
   /** Identifies the data rather than the machine. A broker that has lost all its data directories receives a new id. */
   readonly directoryId: string;
@@ -29,10 +29,10 @@ export interface BrokerRegistration extends BrokerLocation {
   readonly stopping: boolean;
   /**
    * The broker is in maintenance mode: the controller elects it only when there is no other candidate. It stays in the
-   * ISRs. Controllers of earlier versions ignore this.
+   * ISRs.
    */
   readonly inMaintenance?: boolean | undefined;
-  /** Faults of the broker's disk and links; undefined without any. Controllers of earlier versions ignore them. */
+  /** Faults of the broker's disk and links; undefined without any. */
   readonly impairments?: Impairments | undefined;
   /** The brokers that this broker finds much slower than their peers. It may be one of them. */
   readonly slowReports?: readonly SlowReport[] | undefined;
@@ -42,7 +42,7 @@ export interface BrokerRegistration extends BrokerLocation {
   readonly features: FeatureLevels;
   /**
    * The log end offsets for elections that compare logs (row 66), as of the registration or of `logEndsZxid`.
-   * Undefined for earlier releases, and if the offsets do not fit into the znode.
+   * Undefined if the offsets do not fit into the znode.
    */
   readonly logEnds?: LogEnds | undefined;
   /** The zxid of the broker's metadata when it last renewed `logEnds`. */
@@ -100,14 +100,14 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
     host_id: broker.hostId,
     directory_id: broker.directoryId,
     damaged: encodeDamaged(broker.damaged),
-    // Complete, unlike `damaged`, which also lists these replicas for the controllers of earlier releases.
+    // Complete, unlike `damaged`, which also lists these replicas.
     offline: offline.length === 0 ? undefined : encodeReplicaList(offline),
     stopping: broker.stopping,
     maintenance: broker.inMaintenance || undefined,
     impairments: encodeImpairments(broker.impairments),
     slow: encodeSlowReports(broker.slowReports),
     restarts_soon: broker.restartsSoon || undefined,
-    ...encodeFeatures(broker.features),
+    features: broker.features,
     log_ends: broker.logEnds && encodeLogEnds(broker.logEnds),
     proven_ends: broker.logEnds && encodeProvenEnds(broker.logEnds),
     log_ends_zxid: broker.logEndsZxid,
@@ -228,7 +228,7 @@ export function encodeDirectory({ directoryId, features, former }: DirectoryReco
   return encodeJson({
     version: 1,
     directory_id: directoryId,
-    ...encodeFeatures(features),
+    features,
     former: former?.map((each) => ({ directory_id: each.directoryId, since: each.since })),
   });
 }
@@ -415,11 +415,11 @@ export function decodeControllerEpoch(path: string, data: Uint8Array): number {
   return epoch;
 }
 
-/** Version 2 has the same fields. See `ReleaseBarrier`. */
-export function encodeClusterId(id: string, hasTieredTopics = false): Uint8Array {
-  return encodeJson({ version: hasTieredTopics ? 2 : 1, id });
+export function encodeClusterId(id: string): Uint8Array {
+  return encodeJson({ version: 1, id });
 }
 
+/** Releases 0.5.0 to 0.9.1 store version 2, with the same fields, while a topic is tiered. */
 export function decodeClusterId(path: string, data: Uint8Array): string {
   const fields = ZnodeFields.parse(path, data);
   if (fields.integer('version') !== 1) fields.version(2);

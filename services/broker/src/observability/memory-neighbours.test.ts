@@ -17,17 +17,13 @@ function broker(brokerId: number, heapMiB: number, send?: (report: replication.R
   return { budget, neighbours: new MemoryNeighbours(options) };
 }
 
-const earlier = { limitBytes: 0, roomBytes: 0 };
-
 test.each([
   { name: 'with the same heap', heapMiB: 128, admittedMiB: 3 },
   { name: 'with a smaller heap', heapMiB: 4_096, admittedMiB: 3 },
-  { name: 'of 0.6.0', heapMiB: 128, omitted: earlier, admittedMiB: 3 },
-  { name: 'of 0.6.0, without an own budget', heapMiB: Number.POSITIVE_INFINITY, omitted: earlier, admittedMiB: 11 },
   { name: 'without a replica', heapMiB: 128, index: 1, admittedMiB: 95 },
-])('beside a full broker $name, a client gets $admittedMiB MiB', ({ heapMiB, omitted, index = 0, admittedMiB }) => {
+])('beside a full broker $name, a client gets $admittedMiB MiB', ({ heapMiB, index = 0, admittedMiB }) => {
   const { budget, neighbours } = broker(1, heapMiB);
-  const full = broker(2, 128, (report) => neighbours.receive({ ...report, ...omitted }));
+  const full = broker(2, 128, (report) => neighbours.receive(report));
   full.budget.count('partitions', () => 97 * mebibyte);
   full.budget.update();
   full.neighbours.send(new Map());

@@ -13,8 +13,6 @@ const renewalMs = 5_000;
 const notableShare = 0.005;
 /** The coordinators are asked about their memory whenever the metadata has grown by this much. */
 const surveyBytes = 1_048_576;
-/** Release 0.6.0 does not report its budget. It is taken to be this broker's, up to the smallest deployed heap. */
-const assumedBytesMax = 400 * 1_048_576;
 
 export interface MemoryNeighboursOptions {
   readonly brokerId: number;
@@ -47,15 +45,14 @@ export class MemoryNeighbours {
 
   /** Serves `ReportMemory`. */
   receive(report: replication.ReportMemoryRequest): replication.ReportMemoryResponse {
-    const { budget, clock, image } = this.#options;
-    const { brokerId, failoverBytes } = report;
+    const { clock, image } = this.#options;
+    const { brokerId, failoverBytes, limitBytes, roomBytes } = report;
     const share = report.usedPermille / 1_000;
-    const limitBytes = report.limitBytes || Math.min(budget.limitBytes, assumedBytesMax);
     this.#received.set(brokerId, {
       name: `broker ${brokerId}`,
       share,
       limitBytes,
-      roomBytes: report.limitBytes > 0 ? report.roomBytes : (heapShares.full - share) * limitBytes,
+      roomBytes,
       failoverBytes,
       atMs: clock.monotonicMs(),
       mayHold: ({ partition, bytes }) =>

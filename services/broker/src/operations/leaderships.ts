@@ -37,6 +37,5 @@ function outlook(image: MetadataImage, set: ReplicaSet): Pick<Leadership, 'kind'
   if (faults.length > 0) return { kind: 'moving', text: `no other broker can lead: ${faults.join('; ')}` };
   const isReady = set.isr.some((member) => better.includes(member.brokerId) && isAlive(image, member));
   if (better.length > 0 && !isReady) return { kind: 'moving', text: waitsFor(image, set, better) };
-  // Controllers of release 0.1.0 do not support maintenance mode.
   return { kind: 'moving', text: `waiting for the controller, broker ${image.controllerId}` };
 }

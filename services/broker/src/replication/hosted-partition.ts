@@ -196,7 +196,7 @@ export class HostedPartition {
       case 'close':
       case 'remove':
         await this.#detach();
-        if (step === 'remove') await gate.removeReplica(this.identity, { wasAssigned: true });
+        if (step === 'remove') await gate.removeReplica(this.identity);
         // The metadata may have assigned the replica to this broker again in the meantime.
         if (!this.#isDue) events.removed(this);
         return;

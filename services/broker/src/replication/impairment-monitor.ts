@@ -2,7 +2,6 @@ import type { Logger } from '@naru/observability';
 import { type Address, type Clock, type Timer, type Timers, untilNextTick } from '@naru/runtime';
 import { type DiskMonitor, tickMs } from '../log/directories/disk-monitor.ts';
 import { addressOf } from '../metadata/endpoint.ts';
-import { brokersWithout } from '../metadata/features.ts';
 import {
   type FaultStage,
   type Impairments,
@@ -111,7 +110,7 @@ export class ImpairmentMonitor {
     for (const faults of this.#disks) faults.observe();
     const activity = this.#options.takeFetchActivity();
     this.#observeLinks(brokers, activity);
-    this.#publishChange(brokers);
+    this.#publishChange();
     this.#sinceProbeMs = (this.#sinceProbeMs + tickMs) % probeIntervalMs;
     if (this.#sinceProbeMs === 0) this.#probe(brokers, activity);
     this.#timer = this.#options.timers.after(untilNextTick(this.#options.clock, tickMs), this.#tick);
@@ -160,10 +159,10 @@ export class ImpairmentMonitor {
     return broker && addressOf(broker, this.#options.interBrokerListener);
   }
 
-  #publishChange(brokers: ReadonlyMap<number, BrokerImage>): void {
+  #publishChange(): void {
     const text = this.#describe(isReported).join(', ');
     if (text === '' && this.#publishedText === '') return;
-    const disks = this.#diskImpairments(brokers);
+    const disks = this.#diskImpairments();
     const listed = disks.directories?.map(({ replicas }) => [...replicas].join()).join(' ') ?? 'all';
     if (text === this.#publishedText && listed === this.#publishedReplicas) return;
     this.#publishedText = text;
@@ -174,12 +173,10 @@ export class ImpairmentMonitor {
     this.#options.publish(text === '' ? undefined : { ...disks, links });
   }
 
-  /** Earlier releases know only faults of a whole broker. */
-  #diskImpairments(brokers: ReadonlyMap<number, BrokerImage>): Omit<Impairments, 'links'> {
+  #diskImpairments(): Omit<Impairments, 'links'> {
     const { replicasIn } = this.#options;
     const worst = worstStage(this.#disks.map(({ stage }) => stage));
-    if (worst === undefined || replicasIn === undefined || brokersWithout(brokers, 'log_directories').length > 0)
-      return { disk: worst };
+    if (worst === undefined || replicasIn === undefined) return { disk: worst };
     const directories = this.#disks.flatMap(({ disk, stage }) =>
       stage === undefined ? [] : [{ stage, replicas: new Set(replicasIn(disk.directory)) }],
     );

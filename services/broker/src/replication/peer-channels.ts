@@ -10,7 +10,6 @@ import {
 } from '@naru/rpc';
 import type { Address, Clock } from '@naru/runtime';
 import { addressOf } from '../metadata/endpoint.ts';
-import { supports } from '../metadata/features.ts';
 import { isReported } from '../metadata/impairments.ts';
 import type { BrokerImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
@@ -136,10 +135,7 @@ export class PeerChannels {
     const reaches = (id: number): boolean =>
       !isCut(self, id) && (this.#avoidedUntilMs.get(id) ?? 0) <= clock.monotonicMs();
     if (reaches(brokerId) || !brokers.has(brokerId)) return undefined;
-    const helpers = [...brokers.values()].filter(
-      ({ id, features }) => id !== self && supports(features, 'peer_assistance'),
-    );
-    const connected = helpers.map(({ id }) => id).filter((id) => reaches(id) && !isCut(id, brokerId));
+    const connected = [...brokers.keys()].filter((id) => id !== self && reaches(id) && !isCut(id, brokerId));
     // A call between healthy brokers also times out if it waits for a slow follower, which must not become their relay.
     const slow = slowBrokers(brokers);
     return connected.find((id) => !slow.has(id)) ?? (isCut(self, brokerId) ? connected[0] : undefined);

@@ -2,7 +2,6 @@ import type { schedules } from '@naru/rpc';
 import { type Refusal, refuse } from '../controller/core/refusal.ts';
 import { internalTopicRefusal } from '../controller/core/topic-name.ts';
 import { StorageError } from '../log/log-errors.ts';
-import { upgradeFor } from '../metadata/features.ts';
 import type { TopicImage } from '../metadata/metadata-image.ts';
 import { schedulesTopic } from '../metadata/schedules-topic.ts';
 import type { Caller } from '../security/caller.ts';
@@ -47,10 +46,6 @@ export class ScheduleCoordinator {
     const partitions = request.changes.flatMap(({ schedule }) => schedule?.partition ?? []);
     const missing = partitions.find((partition) => topic.partitions[partition] === undefined);
     if (missing !== undefined) return refuse('UNKNOWN_TOPIC_OR_PARTITION', `The topic has no partition ${missing}.`);
-    const upgrade = upgradeFor(this.context.publisher.image.brokers, 'scheduled_records');
-    if (upgrade !== undefined && (partitions.length > 0 || this.shardsCount === 0)) {
-      return refuse('UNSUPPORTED_VERSION', `Scheduled records need ${upgrade}.`);
-    }
     return this.#inShard(topic.name, caller, (shard) => new Alteration(shard, topic, request, ownerOf(caller)).run());
   }
 

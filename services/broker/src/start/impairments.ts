@@ -55,9 +55,8 @@ async function responds(rpc: Rpc, address: Address): Promise<boolean> {
     channel = await rpc.connect(address, { timeoutMs: probeTimeoutMs });
     await channel.call(peerMethods.awaitMetadata, { zxid: 0, timeoutMs: 0 }, { timeoutMs: probeTimeoutMs });
     return true;
-  } catch (error) {
-    // A broker of release 0.1.0 does not implement the method, but it has responded.
-    return error instanceof RpcError && error.code === 'unimplemented';
+  } catch {
+    return false;
   } finally {
     void channel?.close();
   }

@@ -12,15 +12,11 @@ export function lookUpCoordinators(
   { publisher }: Cluster,
   { forwarder }: Control,
   topic: InternalTopic,
-  /** The reason why the topic cannot be created yet. `away` lists the absent brokers that are expected to return. */
-  obstacle: (away: readonly number[]) => string | undefined = () => undefined,
 ): CoordinatorLookup {
   const { clock, random } = runtime;
   const create = async (): Promise<string | undefined> => {
     const { image } = publisher;
     const away = absentBrokers(image, clock.wallMs());
-    const reason = obstacle(away);
-    if (reason !== undefined) return reason;
     const request = internalTopicRequest(topic, image.brokers.size + away.length);
     const created = await createInternalTopics({ publisher, forwarder, clock, random }, request);
     const problem = internalTopicError(created);

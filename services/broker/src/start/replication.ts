@@ -114,7 +114,8 @@ function findWitnesses(
           timeoutMs,
           withConditions: true,
         });
-        return { hostId, wallMs: health?.timeMs };
+        if (hostId === undefined || health === undefined) throw new Error('the status has no host or no time');
+        return { hostId, wallMs: health.timeMs };
       },
     },
     defaults: () => dynamic.topicDefaults,

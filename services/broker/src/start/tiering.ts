@@ -1,9 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { ObjectStoreError } from '@naru/runtime';
 import { activityOf } from '../backup/status.ts';
-import { brokersWithout } from '../metadata/features.ts';
 import { topicById } from '../metadata/metadata-image.ts';
-import { ReleaseBarrier } from '../metadata/release-barrier.ts';
 import { dependsOnStore } from '../metadata/tiered-topics.ts';
 import type { RemovalGate } from '../replication/removal/removal-gate.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
@@ -53,8 +51,8 @@ export function openRemoteReader(
 
 /** Has no timer and makes no call in a cluster without a backup. */
 export function retainLocally(
-  { runtime, config, logger, late }: BrokerContext,
-  { publisher, membership }: Cluster,
+  { runtime, logger, late }: BrokerContext,
+  { publisher }: Cluster,
   {
     replicas,
     gate,
@@ -62,7 +60,6 @@ export function retainLocally(
   }: { readonly replicas: ReplicaManager; readonly gate: RemovalGate; readonly saved: SavedLogs },
 ): LocalRetention {
   const topicIds = new Set<string>();
-  const barrier = new ReleaseBarrier();
   const retention = new LocalRetention({
     runtime,
     logger,
@@ -73,8 +70,6 @@ export function retainLocally(
       topicIds.size === 0
         ? undefined
         : replicas.hosted.flatMap(({ partition }) => (partition && topicIds.has(partition.topicId) ? partition : [])),
-    areOlderBrokersBarred: () =>
-      barrier.isRaised && brokersWithout(publisher.image.brokers, 'tiered_storage').length === 0,
     isSuspended: () => {
       const { image } = publisher;
       return image.backup === undefined || activityOf(image, image.backup).state !== 'active';
@@ -85,19 +80,12 @@ export function retainLocally(
         .catch((err: unknown) => logger.debug({ err }, 'could not request a round'));
     },
   });
-  const updateBarrier = (): void => {
-    const { backup, controllerId } = publisher.image;
-    const decides = topicIds.size > 0 || (backup !== undefined && controllerId === config['broker.id']);
-    void barrier.set(membership.session, decides ? topicIds.size > 0 : undefined);
-  };
-  membership.subscribe({ onJoined: updateBarrier });
   publisher.subscribe((image, { topicConfigsChanged, partitionsChanged }) => {
     for (const id of topicIds) if (topicById(image, id) === undefined) topicIds.delete(id);
     for (const topic of new Set([...topicConfigsChanged, ...partitionsChanged.map(({ topic }) => topic)])) {
       if (dependsOnStore(topic)) topicIds.add(topic.id);
       else topicIds.delete(topic.id);
     }
-    updateBarrier();
     void retention.run();
   });
   return retention;

@@ -5,7 +5,6 @@ import type { GroupDependencies } from '../requests/groups/group-dependencies.ts
 import type { TransactionDependencies } from '../requests/transactions/transaction-dependencies.ts';
 import { joinTransaction, type TransactionPeer } from '../requests/transactions/transaction-peer.ts';
 import { MarkerSender } from '../transactions/coordinator/marker-sender.ts';
-import { olderBrokers } from '../transactions/coordinator/older-brokers.ts';
 import { TransactionCoordinator } from '../transactions/coordinator/transaction-coordinator.ts';
 import { transactionsTopic } from '../transactions/coordinator/transactions-topic.ts';
 import { MarkerWriter } from '../transactions/partitions/marker-writer.ts';
@@ -69,7 +68,7 @@ export function coordinateTransactions(
     segmentBytes: config['transaction.state.log.segment.bytes'],
     configs: { 'min.insync.replicas': String(config['transaction.state.log.min.isr']) },
   };
-  const lookup = lookUpCoordinators(context, cluster, control, topic, (away) => olderBrokers(publisher.image, away));
+  const lookup = lookUpCoordinators(context, cluster, control, topic);
   const peer: TransactionPeer = {
     joinTransaction: (request) => joinTransaction(coordinator, request),
     writeMarkers: markers.write,

@@ -1,6 +1,5 @@
 import type { ConfigDefinition, Settings } from '@naru/config';
 import type { WriteOperation } from '@naru/coordinator-client';
-import { upgradeFor } from '../../metadata/features.ts';
 import { defaultBrokerConfig, type MetadataImage, noConfig } from '../../metadata/metadata-image.ts';
 import { encodeConfig } from '../../metadata/znode-codecs.ts';
 import { paths } from '../../metadata/znode-paths.ts';
@@ -41,7 +40,7 @@ export function planAlterBrokerConfig(
   if (name === defaultBrokerConfig && ofListener !== undefined) {
     return refuse('INVALID_REQUEST', `${ofListener} cannot be a default for all brokers. Set it for each broker id.`);
   }
-  const problem = configProblem(dynamicConfig, change.set) ?? agreementProblem(image, name, change);
+  const problem = configProblem(dynamicConfig, change.set) ?? agreementProblem(name, change);
   if (problem !== undefined) return refuse('INVALID_CONFIG', problem);
   const data = encodeConfig(changedConfig(current ?? noConfig, change));
   const path = paths.brokerConfig(name);
@@ -55,14 +54,10 @@ export function planAlterBrokerConfig(
  * of a change at different times, which is safe because a leader does not commit records while its partition has an
  * ELR (R3). After a change, the controller reconsiders every partition and clears the ELRs that are no longer needed.
  */
-function agreementProblem({ brokers }: MetadataImage, name: string, { set }: ConfigChange): string | undefined {
+function agreementProblem(name: string, { set }: ConfigChange): string | undefined {
   const key = partitionSettingNames.find((one) => set.has(one));
-  if (key === undefined) return undefined;
-  if (name !== defaultBrokerConfig) {
-    return `${key} cannot be set for one broker, because all brokers must agree on it. Set it for all brokers (--entity-default) or for a topic.`;
-  }
-  const upgrade = upgradeFor(brokers, 'replication_defaults');
-  return upgrade && `A cluster default for ${key} needs ${upgrade}. Until then, set it for each topic.`;
+  if (key === undefined || name === defaultBrokerConfig) return undefined;
+  return `${key} cannot be set for one broker, because all brokers must agree on it. Set it for all brokers (--entity-default) or for a topic.`;
 }
 
 /** The settings for which a change takes effect. A setting that rejects its own default rejects every value. */

@@ -60,12 +60,6 @@ describe('a failed disk (row 73)', () => {
     expect(await next()).toEqual({ leader: 1, isr: [1, 2] });
   });
 
-  test('a follower stays if the leader is of a release that would add it again', async () => {
-    await register(1, { features: { transactions: 1 } });
-    await reportDisk(3);
-    expect(await next()).toBeUndefined();
-  });
-
   test.each([1, 3])('nothing changes if min.insync.replicas needs broker %i', async (id) => {
     await reportDisk(id);
     expect(await next(3)).toBeUndefined();

@@ -1,4 +1,3 @@
-import { brokersWithout, supports } from '../../metadata/features.ts';
 import { isEndDue, type ReportedStatus, reportedLog } from '../../metadata/log-status.ts';
 import {
   isAlive,
@@ -214,7 +213,7 @@ function initialState(candidate: Candidate): Decision | undefined {
     isr,
     elr,
     controllerEpoch: view.controllerEpoch,
-    deletedBelow: brokersWithout(view.image.brokers, 'recorded_removals').length === 0 ? 0 : undefined,
+    deletedBelow: 0,
   });
   return { state, reason: 'initial' };
 }
@@ -332,9 +331,7 @@ function refusingFollower({ view, topic, partition, replicas }: Candidate, state
 function replaceLeader(candidate: Candidate, state: PartitionState, follower: Member): Decision | undefined {
   const isr = state.isr.filter(({ brokerId }) => brokerId !== state.leader);
   if (isr.length + state.elr.length === 0) {
-    // An earlier release does not report its log end with the refusal.
-    const isComparable = supports(candidate.view.image.brokers.get(follower.brokerId)?.features, 'current_log_ends');
-    const replicas = isComparable ? candidate.replicas.filter((id) => id !== state.leader) : [follower.brokerId];
+    const replicas = candidate.replicas.filter((id) => id !== state.leader);
     const best = bestLiveLog(candidate, comparedOf(candidate, state), [follower], replicas);
     return best && electedUnclean(candidate, state, best);
   }
@@ -476,9 +473,7 @@ function replaceImpairedLeader(candidate: Candidate, state: PartitionState, lead
  * which can delay an acknowledgement but cannot cause an incorrect one.
  */
 function shrink(candidate: Candidate, before: PartitionState, leader: Member): Decision | undefined {
-  // A leader of an earlier release would add an impaired follower again as soon as it was removed.
-  const keepsOut = supports(candidate.view.image.brokers.get(leader.brokerId)?.features, 'handover');
-  const health = keepsOut ? candidate.health : undefined;
+  const { health } = candidate;
   const remaining = remainingIsr(candidate, before, leader);
   const isr = health === undefined ? remaining : withoutImpaired(health, { leader, isr: remaining });
   const elr = elrBeside(candidate, before, isr);

@@ -124,7 +124,7 @@ describe('an election among restarted members (row 66)', () => {
     expect(decide(cluster, { minIsr })?.after.leader).toBe(2);
   });
 
-  it('prefers a broker of an earlier release, which would not refuse a truncation', async () => {
+  it('prefers a broker that has reported no log ends', async () => {
     const { cluster } = await allKilled();
     await cluster.start(1, endingAt(100));
     await cluster.start(2);
@@ -226,16 +226,6 @@ describe('a follower that refuses to truncate its log (row 67)', () => {
     await set(cluster, { leader: 1, isr: [members[1], members[2]] as Member[] });
     await refuse(cluster, 3);
     expect(decide(cluster, { minIsr })?.after).toMatchObject({ leader: 2, isr: [members[2]], elr: [] });
-  });
-
-  it('leads without a comparison if its release does not report its current log end', async () => {
-    const { cluster, members } = await threeInSync();
-    await set(cluster, { leader: 1, isr: [members[1] as Member] });
-    const self = { brokerId: 2, brokerEpoch: await cluster.bounce(2, endingAt(50)) };
-    await updateRegistration(cluster.sessions.get(2) ?? cluster.admin, self, (old) => ({ ...old, features: {} }));
-    await cluster.bounce(3, endingAt(100));
-    await refuse(cluster, 2);
-    expect(decide(cluster)).toMatchObject({ reason: 'elected-unclean', after: { leader: 2 } });
   });
 
   it('does not lead in place of an absent member', async () => {

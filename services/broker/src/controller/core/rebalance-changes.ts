@@ -1,6 +1,5 @@
 import type { WriteOperation } from '@naru/coordinator-client';
 import { groupBy } from '@naru/runtime';
-import { upgradeFor } from '../../metadata/features.ts';
 import type { MetadataImage, TopicImage } from '../../metadata/metadata-image.ts';
 import { encodeRebalance, isInProgress, type Move, type Rebalance } from '../../metadata/rebalance.ts';
 import { textLengthMax } from '../../metadata/znode-fields.ts';
@@ -57,11 +56,6 @@ function changed(view: ClusterView, change: RebalanceChange, nowMs: number): Reb
 
 function started(view: ClusterView, change: RebalanceChange, start: NewRebalance, nowMs: number): Rebalance | Refusal {
   const { brokers, topics, rebalance: previous } = view.image;
-  const upgrade = upgradeFor(brokers, 'rebalance');
-  if (upgrade !== undefined) {
-    const message = `A rebalance needs ${upgrade}. Until then, use kafka-reassign-partitions.sh.`;
-    return refuse('UNSUPPORTED_VERSION', message);
-  }
   if (previous !== undefined && isInProgress(previous)) {
     return refuse('REASSIGNMENT_IN_PROGRESS', `The ${previous.description} is in progress. Wait for it or cancel it.`);
   }

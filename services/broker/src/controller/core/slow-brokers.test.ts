@@ -79,7 +79,6 @@ test.each<[string, Partial<BrokerRegistration>]>([
   ['announces a restart', { restartsSoon: true }],
   ['is in maintenance mode', { inMaintenance: true }],
   ['suspects its disk', { impairments: { disk: 'suspected', links: new Map() } }],
-  ['runs an earlier release', { features: { handover: 1 } }],
 ])('a slow broker is recalled while another one %s', async (_, change) => {
   const { report, register, settle } = await stage();
   await report(1, 1);
@@ -103,20 +102,13 @@ test.each<[string, Partial<BrokerRegistration>, number[]]>([
   expect(recorded()).toEqual(expected);
 });
 
-test.each([
-  [2, [1]],
-  [1, []],
-])(
-  'R12: a slow replica that catches up is recorded unless a broker has an earlier level than 2: %i',
-  async (level, expected) => {
-    const { report, register, settle, setIsr, recorded } = await stage();
-    await register(3, { features: { slow_brokers: level } });
-    await setIsr(2, 3);
-    await report(1, 1);
-    expect(await settle()).toEqual(aside);
-    expect(recorded()).toEqual(expected);
-  },
-);
+test('R12: a slow replica that catches up is recorded', async () => {
+  const { report, settle, setIsr, recorded } = await stage();
+  await setIsr(2, 3);
+  await report(1, 1);
+  expect(await settle()).toEqual(aside);
+  expect(recorded()).toEqual([1]);
+});
 
 test('the end of its session changes the state only when the leader would wait for the replica', async () => {
   const { cluster, state, report, settle, recorded } = await stage();

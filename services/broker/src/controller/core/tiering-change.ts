@@ -7,7 +7,6 @@ import {
   unlimited,
 } from '../../log/log-config.ts';
 import { isExcluded } from '../../metadata/backup-state.ts';
-import { upgradeFor } from '../../metadata/features.ts';
 import type { ConfigOverrides, MetadataImage } from '../../metadata/metadata-image.ts';
 import { dependsOnStore, isTiered } from '../../metadata/tiered-topics.ts';
 import { isInternalTopic } from './topic-name.ts';
@@ -48,10 +47,9 @@ function limitProblem(config: LogConfig, unit: 'ms' | 'bytes'): string | undefin
   return `local.retention.${unit}=${local} would keep more than retention.${unit}=${total}. Lower it, or set it to -2.`;
 }
 
-function clusterProblem({ backup, brokers }: MetadataImage, name: string): string | undefined {
+function clusterProblem({ backup }: MetadataImage, name: string): string | undefined {
   if (isInternalTopic(name)) return `The internal topic '${name}' cannot use tiered storage.`;
   if (!backup?.isEnabled) return "remote.storage.enable needs an object store. Run 'naru backup enable' first.";
   if (isExcluded(backup, name)) return `remote.storage.enable needs the backup, which excludes the topic '${name}'.`;
-  const upgrade = upgradeFor(brokers, 'tiered_storage');
-  return upgrade && `remote.storage.enable needs ${upgrade}.`;
+  return undefined;
 }

@@ -12,8 +12,7 @@ import { mayGrow, type PartitionMove, partitionsPerMultiMax, planMoves } from '.
  * once an operator has assigned replicas. Call it again after each write.
  *
  * A broker first receives a replica of one partition, and receives the others only after it has joined that partition's
- * ISR. Leaders of earlier releases count replicas that are being added for `min.insync.replicas`, so a broker that
- * cannot reach the leaders would otherwise block every group.
+ * ISR, so that a broker that cannot reach the leaders leaves only one reassignment unfinished.
  */
 export function planGrowth(
   view: ClusterView,

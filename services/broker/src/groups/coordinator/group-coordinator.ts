@@ -14,7 +14,6 @@ import {
 } from '@naru/runtime';
 import type { Workers } from '@naru/runtime/workers';
 import type { MemoryBudget } from '../../memory/budget.ts';
-import { brokersWithout } from '../../metadata/features.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 import type { Partition } from '../../replication/partition.ts';
@@ -152,10 +151,7 @@ export class GroupCoordinator {
     this.shareGroups = new ShareGroups(common);
     this.shareProgress = new ShareProgress({ ...common, confirmation: () => this.confirmation });
     this.losses = new LossMonitor({ ...common, shareProgress: this.shareProgress });
-    this.streamsGroups = new StreamsGroups({
-      ...common,
-      olderBrokers: () => brokersWithout(publisher.image.brokers, 'streams_groups'),
-    });
+    this.streamsGroups = new StreamsGroups(common);
     this.#waiting = new WaitingHeartbeats(options);
     this.#shards = new Shards({ ...options, topic: offsetsTopic, open: (partition) => this.#open(partition) });
     this.#unsubscribe = publisher.subscribe((_, delta) => {

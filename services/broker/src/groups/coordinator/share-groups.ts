@@ -1,6 +1,5 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { Clock, Steps, Timers } from '@naru/runtime';
-import { upgradeFor } from '../../metadata/features.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { tombstone } from '../share/group-state.ts';
 import type { ShareAnswer, ShareGroup, ShareHeartbeat, ShareRefusal } from '../share/share-group.ts';
@@ -47,8 +46,6 @@ export class ShareGroups {
       return { ok: false, error: 'GROUP_ID_NOT_FOUND', message };
     }
     if (!creates) return { ok: false, error: 'GROUP_ID_NOT_FOUND', message: `Group ${groupId} not found.` };
-    const upgrade = upgradeFor(this.#options.publisher.image.brokers, 'share_groups');
-    if (upgrade) return { ok: false, error: 'UNSUPPORTED_VERSION', message: `Share groups need ${upgrade}.` };
     if (shard.shareGroups.size >= groupsPerShardMax) {
       const message = `A partition of __consumer_offsets holds at most ${groupsPerShardMax} share groups. Delete unused groups.`;
       return { ok: false, error: 'GROUP_MAX_SIZE_REACHED', message };

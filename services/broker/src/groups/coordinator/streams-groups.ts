@@ -15,8 +15,6 @@ import { WaitingHeartbeats } from './waiting-heartbeats.ts';
 
 export interface StreamsGroupsOptions {
   readonly shardFor: (groupId: string) => ShardLookup;
-  /** The running brokers whose release does not support streams groups. */
-  readonly olderBrokers: () => readonly number[];
   readonly clock: Clock;
   readonly timers: Timers;
   readonly turnEnd: TurnEnd;
@@ -127,12 +125,6 @@ export class StreamsGroups {
     if ((shard.find(groupId)?.membersCount ?? 0) > 0) {
       const message = `Group ${groupId} is not a streams group. It can become one when its members have left.`;
       return { ok: false, error: 'GROUP_ID_NOT_FOUND', message };
-    }
-    // The application would stop as soon as such a broker became its coordinator.
-    const older = this.#options.olderBrokers();
-    if (older.length > 0) {
-      const message = `Streams groups need an upgrade of broker ${older.join(', ')}.`;
-      return { ok: false, error: 'UNSUPPORTED_VERSION', message };
     }
     return { ok: true, shard, group: shard.newStreamsGroup(groupId, []) };
   }

@@ -9,7 +9,7 @@ const partitions = structs({ topicId: uuid(), partitions: array(int32()) });
 const heldPartitions = structs({
   topicId: uuid(),
   partitions: array(int32()),
-  /** For each partition, the member epoch in which it was assigned (KIP-1251). Earlier releases skip it. */
+  /** For each partition, the member epoch in which it was assigned (KIP-1251). */
   assignmentEpochs: array(int32(), { nullable: '0+', tag: 0, default: null }),
 });
 

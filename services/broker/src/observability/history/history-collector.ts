@@ -83,7 +83,7 @@ export class HistoryCollector {
     history.record(timeMs, samples, this.#lags, samples.size < requests.length);
   }
 
-  /** Returns undefined if the broker does not respond, or runs an earlier release. */
+  /** Returns undefined if the broker does not respond. */
   async #call<Request, Response>(
     id: number,
     method: UnaryMethod<Request, Response>,

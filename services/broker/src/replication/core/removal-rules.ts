@@ -39,14 +39,12 @@ export interface UnassignedLog {
   /** The epoch of the last batch, or -1. */
   readonly lastEpoch: number;
   readonly isEmpty: boolean;
-  /** The broker has watched the reassignment, in a cluster with releases that do not record it. */
-  readonly isWitnessed: boolean;
 }
 
 /** The reason for which a whole log may be deleted. Its absence from the metadata is none (row 58). */
 export function reasonToRemove(log: UnassignedLog): string | undefined {
   if (log.isTopicDeleted) return 'the topic was deleted';
   // A batch from a later epoch shows that the replica was added again, and that the metadata is outdated.
-  if (log.lastEpoch < (log.removedInEpoch ?? -1) || log.isWitnessed) return 'a reassignment has removed the replica';
+  if (log.lastEpoch < (log.removedInEpoch ?? -1)) return 'a reassignment has removed the replica';
   return log.isEmpty ? 'the log is empty and unassigned' : undefined;
 }

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { judgeTruncation } from './truncation-rule.ts';
 
 const follower = { logEndOffset: 120, highWatermark: 100, lastEpoch: 5, isSuperseded: false };
-const election = { uncleanEpoch: -1, isUnconfirmed: false, mayRefuse: true };
+const election = { uncleanEpoch: -1, isUnconfirmed: false };
 
 describe('a follower that is asked to truncate its log (row 67)', () => {
   test.each([
@@ -24,7 +24,6 @@ describe('a follower that is asked to truncate its log (row 67)', () => {
       'quarantine',
     ],
     ['is not bound by an unclean election before its last records', { to: 99 }, { uncleanEpoch: 5 }, 'refuse'],
-    ['quarantines while a broker of an earlier release is registered', { to: 99 }, { mayRefuse: false }, 'quarantine'],
   ])('%s', (_, request, facts, verdict) => {
     expect(judgeTruncation({ ...follower, ...request }, { ...election, ...facts })).toBe(verdict);
   });

@@ -26,8 +26,6 @@ export interface LeaderElection {
   /** The leader epoch of the last election that did not compare two logs. */
   readonly uncomparedEpoch?: number | undefined;
   readonly abandonedEpochs?: EpochRange | undefined;
-  /** Whether all brokers support `truncation_refusal`. Otherwise an unclean election may not have been recorded. */
-  readonly mayRefuse: boolean;
 }
 
 /**
@@ -51,6 +49,6 @@ export function judgeTruncation(request: TruncationRequest, election: LeaderElec
   if (to >= logEndOffset) return 'truncate';
   if (election.uncleanEpoch > lastEpoch) return 'quarantine';
   const mayBeCommitted = to < highWatermark || election.isUnconfirmed;
-  if (mayBeCommitted) return election.mayRefuse && !isSuperseded ? 'refuse' : 'quarantine';
+  if (mayBeCommitted) return isSuperseded ? 'quarantine' : 'refuse';
   return (election.uncomparedEpoch ?? -1) > lastEpoch ? 'quarantine' : 'truncate';
 }

@@ -8,13 +8,13 @@ const trueMs = 1e12;
 
 /** A broker on host `a` whose clock is a day behind. `hosts` has the coordinators that respond, by address. */
 function setUp(...addresses: string[]) {
-  const world = { addresses, hosts: new Map<string, string>(), nowMs: 0, requestsCount: 0, namesHosts: true };
+  const world = { addresses, hosts: new Map<string, string>(), nowMs: 0, requestsCount: 0 };
   const timeOn = (hostId: string): number => trueMs + world.nowMs - (hostId === 'a' ? 86_400_000 : 0);
   const ask = async (address: string) => {
     world.requestsCount++;
     const hostId = world.hosts.get(address);
     if (hostId === undefined) throw new Error('no response');
-    return { hostId: world.namesHosts ? hostId : undefined, wallMs: timeOn(hostId) };
+    return { hostId, wallMs: timeOn(hostId) };
   };
   const witnesses = new CleanupWitnesses({
     brokerId: 1,
@@ -54,15 +54,4 @@ test('a single host asks its coordinator again only when its address changes', a
     expect(witnesses.isOneHost).toBe(true);
   }
   expect(world.requestsCount).toBe(2);
-});
-
-test('a coordinator of an earlier release, which names no host, counts as on this host if its address says so', async () => {
-  const isOneHostWith = async (address: string): Promise<boolean> => {
-    const { witnesses, world } = setUp(address);
-    world.hosts.set(address, 'b');
-    world.namesHosts = false;
-    await witnesses.sessionOpened();
-    return witnesses.isOneHost;
-  };
-  expect(await Promise.all(['localhost:1', 'b1:1', 'c1:1'].map(isOneHostWith))).toEqual([true, true, false]);
 });

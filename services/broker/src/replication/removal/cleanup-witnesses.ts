@@ -1,7 +1,6 @@
 import { peerMethods, type replication } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
 import type { LogConfig } from '../../log/log-config.ts';
-import { supports } from '../../metadata/features.ts';
 import { hostsOf, isLocalhost } from '../../metadata/hosts.ts';
 import type { BrokerImage, MetadataImage } from '../../metadata/metadata-image.ts';
 import type { CheckedClock } from '../checked-clock.ts';
@@ -28,10 +27,10 @@ export interface CleanupWitnessesOptions {
   readonly defaults: () => LogConfig;
 }
 
-/** The response of a node. Earlier releases omit the host, and those before 0.4.0 also the time. */
+/** The response of a node. */
 interface Statement {
-  readonly hostId?: string | undefined;
-  readonly wallMs?: number | undefined;
+  readonly hostId: string;
+  readonly wallMs: number;
   /** Only brokers have defaults. */
   readonly terms?: CleanupTerms;
 }
@@ -39,7 +38,7 @@ interface Statement {
 interface Witness extends Pick<Statement, 'terms'> {
   readonly hostId: string;
   /** Its wall time minus the monotonic time of this broker. */
-  readonly offsetMs: number | undefined;
+  readonly offsetMs: number;
 }
 
 /** Two witnesses outvote one wrong clock. More are asked, because some may not respond. */
@@ -160,7 +159,7 @@ export class CleanupWitnesses {
 
   /** While all clocks match the last comparison, the coordinators could tell nothing new. */
   #isSettled(brokers: readonly Witness[]): boolean {
-    const offsetsMs = [this.clock.hostOffsetMs, ...brokers.flatMap(({ offsetMs }) => offsetMs ?? [])];
+    const offsetsMs = [this.clock.hostOffsetMs, ...brokers.map(({ offsetMs }) => offsetMs)];
     const haveAnswered = this.#answeredAt === this.#options.coordinators.addresses().join();
     return haveAnswered && offsetsMs.every((offsetMs) => this.clock.distanceMs(offsetMs) < jitterMs);
   }
@@ -176,10 +175,8 @@ export class CleanupWitnesses {
 
   /** Returns whether there was a witness among the nodes. */
   #compareClocks(nodes: readonly Witness[]): boolean {
-    const timed = this.#independent(nodes.filter(({ offsetMs }) => offsetMs !== undefined));
-    // Retention must not stop during an upgrade, so nodes that tell no time agree if there are no others.
-    const witnesses = timed.length > 0 ? timed : this.#independent(nodes);
-    this.clock.compare(witnesses.map(({ offsetMs }) => offsetMs ?? this.clock.hostOffsetMs));
+    const witnesses = this.#independent(nodes);
+    this.clock.compare(witnesses.map(({ offsetMs }) => offsetMs));
     return witnesses.length > 0;
   }
 
@@ -214,35 +211,27 @@ export class CleanupWitnesses {
     return (choices.find(({ length }) => length > 0) ?? others).slice(0, askedMax);
   }
 
-  #askBroker({ id, features }: BrokerImage): Promise<Witness[]> {
-    const { peers, image, defaults } = this.#options;
-    return this.#hear(hostsOf(image().brokers).get(id) as string, async () => {
-      if (!supports(features, 'peer_assistance')) return { terms: termsOf(defaults()) };
-      const { hostId, wallMs, ...terms } = await peers.call(id, peerMethods.describeCleanup, {}, witnessTimeoutMs);
+  #askBroker({ id }: BrokerImage): Promise<Witness[]> {
+    return this.#hear(async () => {
+      const response = await this.#options.peers.call(id, peerMethods.describeCleanup, {}, witnessTimeoutMs);
+      const { hostId = '', wallMs, ...terms } = response;
       return { hostId, wallMs, terms };
     });
   }
 
   async #askCoordinator(address: string): Promise<Witness[]> {
-    const { coordinators, host, image } = this.#options;
-    const { brokers } = image();
-    const name = address.replace(/^\[|\]?:\d+$/g, '');
-    const namesake = [...brokers.values()].find(({ endpoints }) =>
-      endpoints.some((each) => each.address.host === name),
-    );
-    const assumed = isLocalhost(name) || name === host.name ? host.id : namesake && hostsOf(brokers).get(namesake.id);
-    const heard = await this.#hear(assumed ?? name, () => coordinators.ask(address, witnessTimeoutMs));
+    const heard = await this.#hear(() => this.#options.coordinators.ask(address, witnessTimeoutMs));
     for (const { hostId } of heard) this.#coordinatorHosts.set(address, hostId);
     return heard;
   }
 
   /** The result is empty without a response, and after a pause of this process, which makes the time look early. */
-  async #hear(assumedHostId: string, request: () => Promise<Statement>): Promise<Witness[]> {
+  async #hear(request: () => Promise<Statement>): Promise<Witness[]> {
     const sentMs = this.clock.monotonicMs();
     const statement = await request().catch(() => undefined);
     const nowMs = this.clock.monotonicMs();
     if (statement === undefined || nowMs - sentMs > 10 * witnessTimeoutMs) return [];
-    const { hostId = assumedHostId, wallMs, ...rest } = statement;
-    return [{ ...rest, hostId, offsetMs: wallMs === undefined ? undefined : wallMs - nowMs }];
+    const { wallMs, ...rest } = statement;
+    return [{ ...rest, offsetMs: wallMs - nowMs }];
   }
 }

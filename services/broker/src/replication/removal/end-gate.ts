@@ -2,7 +2,6 @@ import { assert } from '@naru/runtime';
 import { quarantineSegments } from '../../log/files/quarantined-segments.ts';
 import type { LogName } from '../../log/log-manager-options.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import { brokersWithout } from '../../metadata/features.ts';
 import { replicaKey, type TruncationRefusals } from '../../metadata/znode-codecs.ts';
 import type { FollowedLeader } from '../core/partition-state-machine.ts';
 import { permittedStart } from '../core/removal-rules.ts';
@@ -56,7 +55,7 @@ export class EndGate {
   async restart(log: PartitionLog, followed: FollowedLeader, request: TruncationRequest): Promise<boolean> {
     if (!(await this.#permits(log, followed, request))) return false;
     const end = Math.min(request.to, log.logEndOffset);
-    const { isTiered, retained } = this.#context.acceptedStart(log);
+    const { isTiered, retained } = this.#context.recordedStart(log);
     const saved = isTiered && log.logStartOffset < end ? await this.#tier.dispensableEnd(log) : undefined;
     // The next response of the leader leads here again.
     if (saved?.isPending) return false;
@@ -111,7 +110,6 @@ export class EndGate {
       uncomparedEpoch: state.uncomparedEpoch,
       abandonedEpochs: state.abandonedEpochs,
       isUnconfirmed: state.isUnconfirmed === true && isMember,
-      mayRefuse: brokersWithout(image().brokers, 'truncation_refusal').length === 0,
     });
     const { topic, topicId, partition } = log;
     const key = replicaKey(topicId, partition);

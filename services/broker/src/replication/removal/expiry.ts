@@ -6,7 +6,7 @@ import { budgetOf } from '../../log/directories/space-budget.ts';
 import type { LogConfig } from '../../log/log-config.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { awaitsResume } from '../../metadata/backup-state.ts';
-import { brokersWithout, supports } from '../../metadata/features.ts';
+import { brokersWithout } from '../../metadata/features.ts';
 import { hostsOf } from '../../metadata/hosts.ts';
 import { visibleStart } from '../../metadata/log-start.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
@@ -219,10 +219,9 @@ export class Expiry {
     const elsewhere = others.filter((id) => hostsOf(brokers).get(id) !== hostsOf(brokers).get(brokerId));
     const asked = elsewhere.length > 0 && !this.#options.witnesses.isOneHost ? elsewhere : others;
     const request = { topicId: log.topicId, partition: log.partition, nowMs: Math.floor(nowMs), retentionMs };
-    // An earlier release cannot be asked, but it records the deletion when its own files are old enough.
-    const recordedEnd = this.#context.acceptedStart(log).retained;
+    const recordedEnd = this.#context.recordedStart(log).retained;
     const ends = asked
-      .filter((id) => supports(brokers.get(id)?.features, 'file_ages'))
+      .filter((id) => brokers.has(id))
       .map((id) => peers.call(id, peerMethods.describeExpired, request, witnessTimeoutMs).catch(() => undefined));
     return Math.max(recordedEnd, ...(await Promise.all(ends)).map((response) => response?.endOffset ?? 0));
   }

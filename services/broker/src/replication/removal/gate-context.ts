@@ -5,7 +5,6 @@ import type { LogManager } from '../../log/log-manager.ts';
 import type { LogName } from '../../log/log-manager-options.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { RemovalPermit } from '../../log/removal-permit.ts';
-import { brokersWithout } from '../../metadata/features.ts';
 import { type LogStart, logStartOf } from '../../metadata/log-start.ts';
 import { type MetadataImage, type PartitionImage, topicById } from '../../metadata/metadata-image.ts';
 import type { Member, PartitionState } from '../../metadata/partition-state.ts';
@@ -64,19 +63,8 @@ export class GateContext {
     return topicById(this.options.image(), topicId)?.partitions[partition];
   }
 
-  /** Earlier releases delete records and remove replicas without recording it. */
-  get areRemovalsRecorded(): boolean {
-    return brokersWithout(this.options.image().brokers, 'recorded_removals').length === 0;
-  }
-
   recordedStart(log: LogName): LogStart {
     return logStartOf(this.partitionOf(log)?.state);
-  }
-
-  /** The start that a replica accepts from others. It has no limit while a broker deletes without recording it. */
-  acceptedStart(log: LogName): LogStart {
-    const start = this.recordedStart(log);
-    return start.isTiered || this.areRemovalsRecorded ? start : unlimited;
   }
 
   mayChangeState(log: LogName): boolean {

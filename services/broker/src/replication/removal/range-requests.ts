@@ -1,7 +1,6 @@
 import { peerMethods, type replication } from '@naru/rpc';
-import { type Clock, Slots, type Timer } from '@naru/runtime';
+import { type Clock, type Timer } from '@naru/runtime';
 import { forEachConcurrently } from '../../log/concurrently.ts';
-import { supports } from '../../metadata/features.ts';
 import type { GateOptions } from './gate-context.ts';
 
 type Request = replication.DescribeRangeRequest;
@@ -16,8 +15,6 @@ const rangesMax = 200;
 const lingerMs = 50;
 /** A broker starts no further range of a request after this time, so that a slow disk does not cause a timeout. */
 const servingMs = 500;
-/** The requests at a time to brokers whose release describes only one range in each. */
-const singlesMax = 16;
 
 interface Queue {
   readonly waiting: { readonly request: Request; readonly resolve: (response: Response | undefined) => void }[];
@@ -30,7 +27,6 @@ export class RangeRequests {
   readonly #options: GateOptions;
   /** Keyed by broker id. A log has at most one range in a queue. */
   readonly #queues = new Map<number, Queue>();
-  readonly #singles = new Slots(singlesMax);
   /** Keyed by broker id. It has the broker epoch, so that a broker is asked as soon as it has restarted. */
   readonly #silent = new Map<number, { readonly epoch: number | undefined; readonly untilMs: number }>();
 
@@ -46,8 +42,6 @@ export class RangeRequests {
 
   /** Shares a request with the ranges of other logs. */
   together(brokerId: number, request: Request): Promise<Response | undefined> {
-    if (!supports(this.#options.image().brokers.get(brokerId)?.features, 'replica_comparison', 2))
-      return this.#singles.run(() => this.alone(brokerId, request));
     const queue = this.#queues.get(brokerId) ?? { waiting: [] };
     this.#queues.set(brokerId, queue);
     return new Promise((resolve) => {

@@ -53,7 +53,7 @@ export class RemovalGate {
   }
 
   /** Deletes a log that is not assigned to this broker, if there is a reason. Throws `StorageError`. */
-  async removeReplica(name: LogName, { wasAssigned = false } = {}): Promise<void> {
+  async removeReplica(name: LogName): Promise<void> {
     const context = this.#context;
     const { logs, image, brokerId, onDamageChanged } = context.options;
     const known = context.partitionOf(name);
@@ -66,7 +66,6 @@ export class RemovalGate {
         removedInEpoch: known?.state?.removed?.get(brokerId),
         lastEpoch: log.leaderEpochs.epochOf(log.logEndOffset - 1),
         isEmpty: log.logEndOffset === 0 && log.damage === undefined && known !== undefined,
-        isWitnessed: wasAssigned && !context.areRemovalsRecorded,
       });
       if (reason === undefined) {
         context.withheld.set(log, { reason: unassigned, retry: () => this.#removeLater(log) });

@@ -13,7 +13,6 @@ import { adoptSalvaged, salvageRange, surveyLoss } from '../../log/repair/salvag
 import { logSuffix } from '../../log/segment/segment.ts';
 import { headerAt } from '../../log/segment/stored-header.ts';
 import { repeatableStepFailed } from '../../log/shortage.ts';
-import { supports } from '../../metadata/features.ts';
 import type { PartitionState } from '../../metadata/partition-state.ts';
 import type { FollowedLeader } from '../core/partition-state-machine.ts';
 import { planRepair, type RepairFacts, type RepairPlan } from '../core/repair-plan.ts';
@@ -130,7 +129,7 @@ export class RepairGate {
     const [next] = range.later;
     assert(next !== undefined, 'a fetched segment ends where the next one starts');
     const endEpoch = (await next.use(async () => headerAt(await next.file(), 0)))?.partitionLeaderEpoch;
-    if (endEpoch === undefined || !supports(image().brokers.get(leader)?.features, 'peer_assistance')) return undefined;
+    if (endEpoch === undefined) return undefined;
     const { topicId, partition } = log;
     const offset = Math.max(range.baseOffset, log.logStartOffset);
     const request = { topicId, partition, leaderEpoch, offset, endOffset: next.baseOffset, endEpoch };

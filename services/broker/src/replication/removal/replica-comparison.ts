@@ -5,7 +5,6 @@ import { keyOf } from '../../log/log-registry.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { digestOf } from '../../log/scrub/range-digest.ts';
 import { type BatchDigest, endBytes } from '../../log/segment/batch-digest.ts';
-import { supports } from '../../metadata/features.ts';
 import { noLeader } from '../../metadata/partition-state.ts';
 import {
   type ComparedRange,
@@ -219,7 +218,7 @@ export class ReplicaComparison {
     const { brokerId, image } = this.#options;
     const { state, replicas = [] } = this.#context.partitionOf(log) ?? {};
     return [...new Set([state?.leader ?? noLeader, ...replicas])].filter(
-      (id) => id !== brokerId && supports(image().brokers.get(id)?.features, 'replica_comparison'),
+      (id) => id !== brokerId && image().brokers.has(id),
     );
   }
 

@@ -147,7 +147,7 @@ export class StartGate implements CleanupGate {
     // A truncation has overtaken the decision.
     if (offset > log.logEndOffset) return false;
     const recording = this.#record(log, offset);
-    const needsRecord = context.areRemovalsRecorded && context.partitionOf(log)?.replicas.length !== 1;
+    const needsRecord = context.partitionOf(log)?.replicas.length !== 1;
     const isRecorded = !(needsRecord || this.#isTiered(log)) || (await recording);
     if (context.partitionOf(log)?.state?.leader === this.#options.brokerId) await this.#survey(log, offset);
     if (reason === 'a request') this.deletionsOf(log).requestedEnd = Math.max(offset, log.logStartOffset);
@@ -167,7 +167,7 @@ export class StartGate implements CleanupGate {
     if (!isWanted()) return;
     const retry = (): void => this.follow(log, leaderStart, isWanted, onAdvanced);
     state.followAgain = retry;
-    const { retained, localMax } = this.#context.acceptedStart(log);
+    const { retained, localMax } = this.#context.recordedStart(log);
     // Only `TierGate` removes retained records, because that needs evidence from the store.
     const permitted = permittedStart(leaderStart, retained);
     if (localMax < leaderStart) {
@@ -219,7 +219,7 @@ export class StartGate implements CleanupGate {
   confirmedStart(log: PartitionLog, starts: FollowerLogStarts): number {
     const { logStartOffset } = log;
     if (logStartOffset === 0 || this.#context.partitionOf(log)?.replicas.length === 1) return logStartOffset;
-    const recorded = permittedStart(logStartOffset, this.#context.acceptedStart(log).retained);
+    const recorded = permittedStart(logStartOffset, this.#context.recordedStart(log).retained);
     const others = recorded < logStartOffset ? this.#startsInSync(log, starts) : [];
     return others.length === 0 ? recorded : Math.max(recorded, Math.min(logStartOffset, ...others));
   }
@@ -235,7 +235,7 @@ export class StartGate implements CleanupGate {
   /** Called when the log of another replica starts earlier. Records that were lost instead of deleted are repaired. */
   compare(log: PartitionLog, otherId: number, otherStart: number): void {
     const { logStartOffset: offset, directory: file } = log;
-    if (!hasLostStart(offset, otherStart, this.#context.acceptedStart(log))) return;
+    if (!hasLostStart(offset, otherStart, this.#context.recordedStart(log))) return;
     const other = this.#context.partitionOf(log)?.state?.isr.find(({ brokerId }) => brokerId === otherId);
     if (other === undefined || !isAlive(this.#options.image(), other)) return;
     const reason = `the log starts at ${offset} without a recorded deletion, and that of broker ${otherId} at ${otherStart}`;
@@ -278,9 +278,7 @@ export class StartGate implements CleanupGate {
   async #record(log: PartitionLog, offset: number): Promise<boolean> {
     for (let attempt = 0; attempt < recordAttempts; attempt++) {
       const { isTiered, isLocalRecorded, retained } = this.#context.recordedStart(log);
-      const hasRecord = isTiered || isLocalRecorded;
-      if (hasRecord && retained >= offset) return true;
-      if (!hasRecord && !this.#context.areRemovalsRecorded) break;
+      if ((isTiered || isLocalRecorded) && retained >= offset) return true;
       if (await this.#context.changeState(log, (before) => recordDeletion(before, offset))) return true;
     }
     return false;

@@ -64,11 +64,11 @@ export class TierGate {
     const running =
       this.#running.get(log) ??
       this.#replaceableEnd(log)
-        .then((end) => check.intactEnd(Math.min(end, log.logEndOffset, this.#context.acceptedStart(log).localMax)))
+        .then((end) => check.intactEnd(Math.min(end, log.logEndOffset, this.#context.recordedStart(log).localMax)))
         .finally(() => this.#running.delete(log));
     this.#running.set(log, running);
     const end = await this.#options.saved.within(evidenceTimeoutMs, running).catch(unlessUnreachable);
-    const offset = Math.max(this.#context.acceptedStart(log).retained, end ?? 0);
+    const offset = Math.max(this.#context.recordedStart(log).retained, end ?? 0);
     return { offset, isPending: this.#running.has(log) && check.steps > steps };
   }
 

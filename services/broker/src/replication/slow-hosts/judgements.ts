@@ -54,7 +54,7 @@ export function judgeDisk(disk: DiskMonitor, load: number, observer: Observer): 
 /** Compares the responses of a neighbour in the last period with those of the other neighbours. */
 export function judgeResponses(peer: ProbedPeer, others: readonly ProbedPeer[], observer: Observer): Judgement {
   const { nowMs, bytesPerSecond } = observer;
-  const { silenceMsMax = Infinity, isBusy, workMs, availableShare = Infinity } = peer.response ?? {};
+  const { silenceMsMax = Infinity, availableShare = Infinity } = peer.response ?? {};
   const times = others.flatMap(({ finding, meter }) => (finding?.stage === 'silent' ? [] : (meter.recentMs ?? [])));
   const peersMs = upperMedian(times) ?? peer.finding?.peersMs;
   // If all links lose packets or fail, each has quiet seconds, and stalls that are many times as long as its average.
@@ -70,7 +70,7 @@ export function judgeResponses(peer: ProbedPeer, others: readonly ProbedPeer[], 
     isLimited: peer.isStrained(isLimited, bytesPerSecond),
     normalMs: peersMs === undefined ? undefined : Math.max(peersMs, usualMs),
     bestMs: peer.workMs,
-    excused: { by: 'work', ms: isBusy && workMs === undefined ? Infinity : peer.workMs },
+    excused: { by: 'work', ms: peer.workMs },
     isCertain: nowMs - peer.lostAtMs < tickMs && hasOneLossyLink([peer, ...others], nowMs),
     silentBesideMs: isSilent ? (peersMs ?? 0) : undefined,
   };

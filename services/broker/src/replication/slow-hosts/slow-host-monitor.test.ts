@@ -24,8 +24,8 @@ test('a delay that lasts becomes the distance of a broker', async () => {
   }
 });
 
-test.each([true, false])('the long turns of a busy broker are no fault, but its silence is (%s)', async (isOld) => {
-  const { first, slowAfter, everSlow, tolerated } = await monitors(3, { cpuShare: 0.9, isOld });
+test('the long turns of a busy broker are no fault, but its silence is', async () => {
+  const { first, slowAfter, everSlow, tolerated } = await monitors(3, { cpuShare: 0.9 });
   first.node.starve(0.1, 200);
   await slowAfter(25_000);
   expect(everSlow).toEqual([]);

@@ -26,8 +26,6 @@ const healthy = {
   sentBytesPerMs: 0,
   commitsMax: Infinity,
   addedClockMs: 0,
-  /** The broker responds like release 0.7.0. */
-  isOld: false,
 };
 type Host = typeof healthy;
 
@@ -114,7 +112,7 @@ export async function monitors(count = 3, first: Partial<Host> = {}, seed = 111)
       await send(request.brokerId, port);
       const response = all[port]?.respond(request);
       await send(port, request.brokerId);
-      return hostOf(port).isOld ? { ...response, workMs: undefined, pausedMs: undefined } : response;
+      return response;
     },
   });
   const all: SlowHostMonitor[] = hosts.map((host, brokerId) => {

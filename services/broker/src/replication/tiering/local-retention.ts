@@ -21,7 +21,6 @@ export interface LocalRetentionOptions {
   readonly saved: SavedLogs;
   readonly gate: Pick<RemovalGate, 'start' | 'tier'>;
   /** Whether no broker without tiered storage is registered or can start. */
-  readonly areOlderBrokersBarred: () => boolean;
   readonly isSuspended: () => boolean;
   /** Never rejects. */
   readonly requestRound: () => Promise<void>;
@@ -102,7 +101,7 @@ export class LocalRetention {
   }
 
   async #apply(partition: Partition, backlog: Backlog): Promise<void> {
-    const { saved, gate, areOlderBrokersBarred, isSuspended } = this.#options;
+    const { saved, gate, isSuspended } = this.#options;
     const { log } = partition;
     if (log.state.kind !== 'open' || this.#stopping.signal.aborted) return;
     if (!log.config['remote.storage.enable']) {
@@ -113,7 +112,7 @@ export class LocalRetention {
     // Recovered metadata may lack deletions that the backup has already applied.
     if (partition.isLeader && partition.retained.isRemote(startOffset - 1))
       await gate.start.deleteBefore(log, startOffset, 'retention');
-    if (!areOlderBrokersBarred() || isCompacted(log.config)) return;
+    if (isCompacted(log.config)) return;
     const budget = budgetOf(log.disk, log.directory);
     const isShort = budget?.isShort || this.#hasImpairedReplica(partition);
     // After a restore or an unclean election, the local start itself is not recorded yet.

@@ -79,10 +79,3 @@ test('every permission that a request needs can be denied', () => {
     expect(parseNewAcl(denial, users)).toMatchObject({ ok: true });
   }
 });
-
-test('a range is rejected while a broker would ignore it', async () => {
-  const deps = { publisher: { image: { brokers: new Map([[2, { features: {} }]]) } } } as unknown as AclDependencies;
-  const scheduler = new TurnScheduler(createSimulation({ seed: 1 }).addNode('b1').runtime);
-  const { results } = await createAcls(deps, { acls: [{ ...acl, host: '10.0.0.0/8' }], timeoutMs: 0 }, scheduler);
-  expect(results).toMatchObject([{ errorMessage: 'An ACL for a range of addresses needs an upgrade of broker 2.' }]);
-});

@@ -5,7 +5,6 @@ import type { Steps, TurnScheduler } from '@naru/runtime';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
 import { entryKey, patternKey, type ResourceAcls } from '../../metadata/acl.ts';
 import type { AclChange, AclPlan, WrittenAcls } from '../../metadata/acl-writer.ts';
-import { upgradeFor } from '../../metadata/features.ts';
 import { MetadataTimeoutError } from '../../metadata/metadata-publisher.ts';
 import { SharedMap } from '../../metadata/shared-map.ts';
 import { theCluster } from '../authorization/access.ts';
@@ -114,12 +113,7 @@ export async function createAcls(
   scheduler: TurnScheduler,
 ): Promise<broker.CreateAclsResponse> {
   if (deps === undefined) return { results: request.acls.map(() => securityDisabled) };
-  const parsed = await scheduler.collect(request.acls, (acl) => {
-    const one = parseNewAcl(acl, deps.publisher.image.users);
-    // An older broker would ignore the ACL, even if it is a Deny.
-    const upgrade = one.ok && acl.host.includes('/') && upgradeFor(deps.publisher.image.brokers, 'acl_ranges');
-    return upgrade ? refuse('UNSUPPORTED_VERSION', `An ACL for a range of addresses needs ${upgrade}.`) : one;
-  });
+  const parsed = await scheduler.collect(request.acls, (acl) => parseNewAcl(acl, deps.publisher.image.users));
   const bindings = parsed.flatMap((one) => (one.ok ? [one.binding] : []));
   if (bindings.length === 0) return { results: parsed.map((one) => (one.ok ? done : errorFields(one))) };
   const changed = await change(deps, await scheduler.run(additions(bindings)), request.timeoutMs);

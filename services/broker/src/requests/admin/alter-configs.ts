@@ -49,7 +49,6 @@ import {
   settingsOf,
   unknownResourceType,
 } from './describe-configs.ts';
-import { unlessPolicyIsUnknown } from './empty-cleanup-policy.ts';
 import { editedList, valuesToSet } from './list-edits.ts';
 import { alterLoggers, type LogThreshold } from './logger-configs.ts';
 import { hasOwnConfig, resourceConfigError, resourceKey } from './resource-configs.ts';
@@ -263,7 +262,7 @@ async function alterCurrent(
   const read = listEdits && (await term.change(({ image }) => ({ ok: true, multis: [], image })));
   if (read?.ok === false) return read;
   const set = valuesToSet(alteration, read && overridesOf(read.image, resource));
-  return unlessPolicyIsUnknown(term, set, () => alterBy(term, resource, { set, remove }, validateOnly));
+  return alterBy(term, resource, { set, remove }, validateOnly);
 }
 
 async function alterBy(

@@ -30,7 +30,6 @@ import { attemptId } from './attempt-id.ts';
 import { ConfigEntries } from './config-entries.ts';
 import { creationRefusal } from './creation-limits.ts';
 import { describedEntry } from './describe-configs.ts';
-import { unlessPolicyIsUnknown } from './empty-cleanup-policy.ts';
 import { withMutationQuota } from './mutation-quota.ts';
 
 const creation: Rule<broker.CreateTopicsRequest, broker.CreateTopicsResponse> = eachItem(
@@ -216,7 +215,7 @@ export async function createTopicsAtController(
     return topicResult(
       topic.name,
       await asController(controller, (term) =>
-        unlessPolicyIsUnknown(term, configs, () => term.createTopic(spec, request.validateOnly)),
+        term.createTopic(spec, request.validateOnly),
       ),
     );
   };

@@ -65,7 +65,6 @@ export class MetadataPropagation {
       const remainingMs = deadlineMs - clock.monotonicMs();
       if (remainingMs <= 0) return false;
       const response = await this.#ask(broker, { zxid, timeoutMs: Math.ceil(Math.min(attemptMs, remainingMs)) });
-      if (response === 'unsupported') return false;
       if (response !== 'no-response' && response.zxid >= zxid) return true;
       const isRegistered = isAlive(publisher.image, { brokerId: broker.id, brokerEpoch: broker.epoch });
       if (response === 'no-response' && !isRegistered) {
@@ -79,7 +78,7 @@ export class MetadataPropagation {
   async #ask(
     broker: BrokerImage,
     request: replication.AwaitMetadataRequest,
-  ): Promise<replication.AwaitMetadataResponse | 'no-response' | 'unsupported'> {
+  ): Promise<replication.AwaitMetadataResponse | 'no-response'> {
     const { rpc, peers, publisher, interBrokerListener } = this.#options;
     const address = addressOf(broker, interBrokerListener);
     if (address === undefined) return 'no-response';
@@ -91,8 +90,7 @@ export class MetadataPropagation {
       return await channel.call(peerMethods.awaitMetadata, request, { timeoutMs: request.timeoutMs + attemptMs });
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
-      // A broker of an earlier release does not implement the call.
-      return error.code === 'unimplemented' ? 'unsupported' : 'no-response';
+      return 'no-response';
     } finally {
       await channel?.close();
     }

@@ -1,7 +1,6 @@
 import type { broker } from '@naru/rpc';
 import type { Clock } from '@naru/runtime';
 import { addressOf } from '../../metadata/endpoint.ts';
-import { supports } from '../../metadata/features.ts';
 import type { BrokerImage, MetadataImage } from '../../metadata/metadata-image.ts';
 import { includesMember } from '../../metadata/partition-state.ts';
 import type { Partition } from '../../replication/partition.ts';
@@ -67,8 +66,8 @@ export class ReplicaSelector {
     return partition.follower.isCurrentSince(this.clock.monotonicMs() - this.#fetchWaitMs - silenceMaxMs);
   }
 
-  #isEligible({ id, epoch, stopping, inMaintenance, features }: BrokerImage, partition: Partition): boolean {
-    if (stopping || inMaintenance || !supports(features, 'follower_reads')) return false;
+  #isEligible({ id, epoch, stopping, inMaintenance }: BrokerImage, partition: Partition): boolean {
+    if (stopping || inMaintenance) return false;
     const state = this.#metadata.image.topics.get(partition.topic)?.partitions[partition.index]?.state;
     if (state?.leaderEpoch !== partition.leaderEpoch) return false;
     return includesMember(state.isr, { brokerId: id, brokerEpoch: epoch });

@@ -28,7 +28,7 @@ export function apiVersionsApi(deps: KafkaDependencies, served: () => Iterable<K
     const response = {
       errorCode,
       apiKeys: apiKeysOf(served()),
-      ...featuresFor(deps, version),
+      ...featuresFor(version),
       hasSafeShareDefaults: true,
     };
     return mapAwaitable(delayHandshake(deps, request.clientSoftwareName), () => response);

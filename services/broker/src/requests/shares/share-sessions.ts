@@ -1,4 +1,3 @@
-import { upgradeFor } from '../../metadata/features.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { Caller } from '../../security/caller.ts';
 import { invalidRequest, type ShareError } from '../../shares/core/share-rules.ts';
@@ -35,9 +34,7 @@ export class ShareSessions {
 
   /** Replaces the member's session. As in Kafka, a client of Kafka's protocol keeps its locks. */
   open(member: Member, caller: Caller): ShareSession | ShareError {
-    const { publisher, sessionsMax } = this.leader.options;
-    const upgrade = upgradeFor(publisher.image.brokers, 'share_groups');
-    if (upgrade !== undefined) return { error: 'UNSUPPORTED_VERSION', message: `Share groups need ${upgrade}.` };
+    const { sessionsMax } = this.leader.options;
     const previous = this.get(member);
     previous?.forgetAll();
     if (previous !== undefined && !previous.isWorker && !member.isWorker) return previous;

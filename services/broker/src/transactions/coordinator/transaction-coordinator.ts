@@ -28,7 +28,6 @@ import { type InitProducer, initProducer } from '../core/init-producer.ts';
 import { checkTimeout } from '../core/timeout.ts';
 import { isPrepared, type Producer, type Transaction, type TransactionTopic } from '../core/transaction.ts';
 import type { Sender } from './connection-fence.ts';
-import { olderBrokers } from './older-brokers.ts';
 import { PartitionAdditions } from './partition-additions.ts';
 import { TransactionShard } from './transaction-shard.ts';
 import { transactionsTopic } from './transactions-topic.ts';
@@ -163,8 +162,6 @@ export class TransactionCoordinator {
     if (timeoutMs <= 0 || timeoutMs > this.#options.settings.timeoutMsMax) {
       return { error: 'INVALID_TRANSACTION_TIMEOUT' };
     }
-    const message = olderBrokers(this.#options.publisher.image);
-    if (message !== undefined) return { error: 'COORDINATOR_NOT_AVAILABLE', message };
     return this.#decide(transactionalId, (current, newProducerId) =>
       initProducer(current, request, this.#nowMs, newProducerId),
     );

@@ -1,5 +1,4 @@
 import { apis, errorCodes, type ResponseOf } from '@naru/kafka-protocol';
-import { upgradeFor } from '../../../metadata/features.ts';
 import { clusterRefusal } from '../../authorization/access.ts';
 import { errorFields } from '../../authorization/acl-rule.ts';
 import { need } from '../../authorization/required-acls.ts';
@@ -33,19 +32,13 @@ type Features = Pick<
 /** Clients that send an earlier version of ApiVersions fail if a feature has level 0 (KAFKA-17011). */
 const levelZeroVersion = 4;
 
-/** Names the upgrade that a feature waits for. Until then, the feature is supported but not finalized. */
-function awaitedUpgrade({ admin }: KafkaDependencies, feature: string): string | undefined {
-  return feature === 'share.version' ? upgradeFor(admin.publisher.image.brokers, 'share_groups') : undefined;
-}
-
 /** The fields of ApiVersions. */
-export function featuresFor(deps: KafkaDependencies, version: number): Features {
+export function featuresFor(version: number): Features {
   const enabled = [...levels].filter(([, level]) => level > 0);
   const supported = version >= levelZeroVersion ? [...levels] : enabled;
-  const finalized = enabled.filter(([name]) => awaitedUpgrade(deps, name) === undefined);
   return {
     supportedFeatures: supported.map(([name, level]) => ({ name, minVersion: level, maxVersion: level })),
-    finalizedFeatures: finalized.map(([name, level]) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
+    finalizedFeatures: enabled.map(([name, level]) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
     finalizedFeaturesEpoch: 0,
   };
 }
@@ -61,7 +54,7 @@ export function updateFeaturesApi(deps: KafkaDependencies): KafkaApi {
     const refusal = clusterRefusal(deps, alterCluster, caller);
     if (refusal !== undefined) return { ...errorFields(refusal), results: [] };
     const results = featureUpdates.map(({ feature, maxVersionLevel }) => {
-      const errorMessage = featureError(deps, feature, maxVersionLevel);
+      const errorMessage = featureError(feature, maxVersionLevel);
       const errorCode = errorMessage === null ? errorCodes.NONE : errorCodes.INVALID_UPDATE_VERSION;
       return { feature, errorCode, errorMessage };
     });
@@ -74,9 +67,7 @@ export function updateFeaturesApi(deps: KafkaDependencies): KafkaApi {
   });
 }
 
-function featureError(deps: KafkaDependencies, feature: string, wanted: number): string | null {
-  const upgrade = awaitedUpgrade(deps, feature);
-  if (upgrade !== undefined) return wanted < 1 ? null : `Feature ${feature} needs ${upgrade}.`;
+function featureError(feature: string, wanted: number): string | null {
   const level = levels.get(feature) ?? 0;
   if (level === 0) return wanted < 1 ? null : `Feature ${feature} is not supported.`;
   return wanted === level ? null : `Feature ${feature} supports only level ${level}.`;
