@@ -8,6 +8,7 @@ export const lists = ['names', 'routes', 'documented'] as const;
  * under "Upgrading".
  */
 export const breaks: readonly string[] = [
+  'broker-settings group.share.strict.settings.enable',
   'connector-settings#MirrorSource sync.retention.bytes.enabled',
   'connector-settings#PostgresSource auto.repair',
   'connector-settings#PostgresSource snapshot.on.schema.change',

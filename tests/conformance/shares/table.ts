@@ -18,7 +18,6 @@ export const brokerSettings = {
   'group.share.min.record.lock.duration.ms': '1000',
   'group.share.record.lock.duration.ms': '60000',
   // Only Naru has this setting. Kafka is always strict.
-  'group.share.strict.settings.enable': 'true',
   'group.share.max.size': String(membersMax),
   'group.share.max.share.sessions': String(sessionsMax),
 } as const;

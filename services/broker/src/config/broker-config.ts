@@ -132,19 +132,6 @@ interface NodeFacts {
   readonly hasNoPeers?: boolean;
 }
 
-/** An invalid value of these settings is only a remark, because earlier releases started with any value. */
-const toleratedSettings = { ...shareGroupSettings, ...backupSettings, ...localRetentionSettings };
-
-function checkSettings(settings: ConfigInput): CheckedConfig<typeof brokerConfigDefinition.settings> {
-  const { values, problems, remarks } = brokerConfigDefinition.check(settings);
-  const tolerated = problems.filter(({ key }) => Object.hasOwn(toleratedSettings, key));
-  return {
-    values,
-    problems: problems.filter((problem) => !tolerated.includes(problem)),
-    remarks: [...remarks, ...tolerated.map(({ message }) => `${message}; the default is used`)],
-  };
-}
-
 function givenFactors(settings: ConfigInput): Pick<BrokerConfig, 'isOffsetsFactorGiven' | 'isTransactionsFactorGiven'> {
   return {
     isOffsetsFactorGiven: brokerConfigDefinition.isGiven('offsets.topic.replication.factor', settings),
@@ -176,7 +163,7 @@ function parseSettings(
   const { rest, ofListeners: ownSasl } = separateListenerSasl(ofAll);
   const { settings: general, ofListeners } = separateListenerTls(rest);
   const { settings, remarks, refused } = supportedSettings(general, ownKeys);
-  const { values: parsed, problems: wrong, remarks: listRemarks } = checkSettings(settings);
+  const { values: parsed, problems: wrong, remarks: listRemarks } = brokerConfigDefinition.check(settings);
   problems.add([...refused, ...wrong.map((problem) => withWrittenName(problem, general))]);
   const id = problems.concerns(['broker.id', 'node.id']) ? undefined : problems.attempt(() => brokerIdOf(parsed));
   for (const name of boundedGroupSettings) problems.attempt(() => checkGroupBounds(name, parsed));

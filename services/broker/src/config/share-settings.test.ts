@@ -3,21 +3,21 @@ import { parseShareReset } from '../groups/share/share-settings.ts';
 import { emptyImage } from '../metadata/metadata-image.ts';
 import { shareSettingsReader } from '../requests/admin/group-configs.ts';
 import { resourceConfigError } from '../requests/admin/resource-configs.ts';
-import { toleratedSettings } from '../requests/admin/tolerated-settings.ts';
 import { parseBrokerConfig } from './broker-config.ts';
 
 const broker = parseBrokerConfig({ 'broker.id': 1 });
 
-test.each(['many', '', '1', '99999999999'])(
-  'a broker still starts with the delivery limit %j, and says so',
-  (value) => {
-    const config = parseBrokerConfig({ 'broker.id': 1, 'group.share.delivery.count.limit': value });
-    expect(config['group.share.delivery.count.limit']).toBe(5);
-    expect(config.remarks).toEqual([expect.stringMatching(/group.share.delivery.count.limit.*the default is used$/)]);
-  },
+test.each(['group.share.delivery.count.limit', 'backup.interval.ms', 'log.local.retention.ms'])(
+  'a broker does not start with an invalid value of %s',
+  (name) => expect(() => parseBrokerConfig({ 'broker.id': 1, [name]: 'many' })).toThrow(/'many'|"many"/),
 );
 
-test('values that release 0.3.0 stored are loaded within the limits, and only a strict broker rejects them', () => {
+test.each([true, false])('a file of 0.9.1 with group.share.strict.settings.enable=%s still starts a broker', (value) => {
+  const { remarks } = parseBrokerConfig({ 'broker.id': 1, 'group.share.strict.settings.enable': value });
+  expect(remarks).toEqual([expect.stringContaining('without effect: group.share.strict.settings.enable')]);
+});
+
+test('values that an earlier release has stored are loaded within the limits, but cannot be set', () => {
   const stored = new Map([
     ['share.record.lock.duration.ms', '1000'],
     ['share.partition.max.record.locks', '50000'],
@@ -29,10 +29,7 @@ test('values that release 0.3.0 stored are loaded within the limits, and only a 
   expect(settingsOf('g')).toMatchObject({ lockDurationMs: 15_000, locksMax: 4_000, reset: { kind: 'earliest' } });
   expect(settingsOf('g')).toBe(settingsOf('g'));
   const group = { type: 'group', name: 'g' };
-  const strict = { ...broker, 'group.share.strict.settings.enable': true };
-  for (const entry of stored) expect(resourceConfigError(group, new Map([entry]), strict)?.message).toContain(entry[0]);
-  expect(resourceConfigError(group, stored, broker)).toBeUndefined();
-  expect([...toleratedSettings(group, stored, broker).keys()]).toEqual([...stored.keys()]);
+  for (const entry of stored) expect(resourceConfigError(group, new Map([entry]), broker)?.message).toContain(entry[0]);
   metadata.image.resourceConfigs = new Map([['group:g', new Map([['share.renew.acknowledge.enable', 'FALSE']])]]);
   expect(settingsOf('g')).toMatchObject({ lockDurationMs: 30_000, canRenew: false, deadLetterTopic: undefined });
 });

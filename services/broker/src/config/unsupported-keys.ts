@@ -82,6 +82,11 @@ export const unsupportedKeys: readonly UnsupportedKeys[] = [
     keys: 'queued.max.requests',
     reason: 'queued.max.request.bytes limits the open requests instead',
   },
+  {
+    keys: 'group.share.strict.settings.enable',
+    reason: "a share group's invalid setting is always rejected",
+    isUnknownToKafka: true,
+  },
   { keys: 'zookeeper.*', reason: 'there is no ZooKeeper; coordinator.connect and session.timeout.ms are used instead' },
   {
     keys: 'replication.quota.*',

@@ -42,11 +42,6 @@ export const shareGroupSettings = {
     max: 10_000,
     doc: 'Maximum number of records that a share group can lock in one partition.',
   }),
-  'group.share.strict.settings.enable': {
-    type: 'boolean',
-    default: false,
-    doc: "Whether a share group's setting that cannot apply, such as a value beyond these limits, is rejected as in Kafka. Otherwise it is stored with a warning.",
-  },
   'group.share.max.size': { type: 'int', default: 200, min: 1, doc: 'Maximum number of members in a share group.' },
   'group.share.max.share.sessions': {
     type: 'int',

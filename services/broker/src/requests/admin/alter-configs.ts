@@ -52,7 +52,6 @@ import {
 import { editedList, valuesToSet } from './list-edits.ts';
 import { alterLoggers, type LogThreshold } from './logger-configs.ts';
 import { hasOwnConfig, resourceConfigError, resourceKey } from './resource-configs.ts';
-import { toleratedSettings } from './tolerated-settings.ts';
 
 const timeoutMs = 30_000;
 
@@ -145,13 +144,12 @@ export async function alterConfigs(
 
 /** The message of a successful result is a warning. */
 function withWarning(
-  { brokerValues, logger, deadLetterPrefix = '' }: BrokerSettings,
+  { logger, deadLetterPrefix = '' }: BrokerSettings,
   change: broker.ConfigAlteration | undefined,
   result: broker.ConfigDescription,
 ): broker.ConfigDescription {
   if (change?.resource === undefined || result.errorCode !== errorCodes.NONE) return result;
-  const tolerated = toleratedSettings(change.resource, new Map(Object.entries(change.set)), brokerValues);
-  const warnings = [...new Map([...deadLetterWarnings(change, deadLetterPrefix), ...tolerated]).values()];
+  const warnings = [...deadLetterWarnings(change, deadLetterPrefix).values()];
   for (const warning of warnings) logger?.warn({ groupId: change.resource.name }, warning);
   return { ...result, errorMessage: warnings.join(' ') };
 }

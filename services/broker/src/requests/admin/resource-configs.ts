@@ -4,7 +4,6 @@ import type { broker } from '@naru/rpc';
 import { configProblem } from '../../controller/core/topic-config-change.ts';
 import type { ConfigOverrides } from '../../metadata/metadata-image.ts';
 import { groupBoundsError, groupConfigDefinition } from './group-configs.ts';
-import { toleratedSettings } from './tolerated-settings.ts';
 
 type BrokerValues = Readonly<Record<string, unknown>>;
 
@@ -98,8 +97,6 @@ export function resourceConfigError(
 ): ResourceConfigError | undefined {
   const { definition, errorIn } = kinds[type] as ResourceKind;
   if (name === '') return { error: 'INVALID_REQUEST', message: missingNameMessage(type) };
-  const tolerated = toleratedSettings({ type, name }, set, brokerValues);
-  const checked = new Map([...set].filter(([setting]) => !tolerated.has(setting)));
-  const message = configProblem(definition, checked) ?? errorIn(checked, brokerValues);
+  const message = configProblem(definition, set) ?? errorIn(set, brokerValues);
   return message === undefined ? undefined : { error: 'INVALID_CONFIG', message };
 }
