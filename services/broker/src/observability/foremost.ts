@@ -1,3 +1,5 @@
+import { binarySearch } from '@naru/runtime';
+
 /** Keeps the first items of an order in a fixed amount of memory. Among equal items, the earlier ones stay. */
 export class Foremost<Item> {
   readonly items: Item[] = [];
@@ -12,17 +14,12 @@ export class Foremost<Item> {
 
   add(item: Item): void {
     const { items } = this;
-    let low = 0;
-    for (let high = items.length; low < high; ) {
-      const middle = (low + high) >> 1;
-      if (this.#precedes(item, items[middle] as Item)) high = middle;
-      else low = middle + 1;
-    }
+    const at = binarySearch(items.length, (index) => this.#precedes(item, items[index] as Item));
     if (items.length >= this.#countMax) {
       this.droppedCount++;
-      if (low === items.length) return;
+      if (at === items.length) return;
       items.pop();
     }
-    items.splice(low, 0, item);
+    items.splice(at, 0, item);
   }
 }

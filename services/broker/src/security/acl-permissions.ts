@@ -1,5 +1,5 @@
 import { type AclEntry, type Operation, operations } from '../metadata/acl.ts';
-import { type AddressRange, canonicalHost, isInRange, numericAddress, parseRange } from './acl-host.ts';
+import { type AddressRange, canonicalHost, isInRange, parseAddress, parseRange } from './acl-host.ts';
 
 /**
  * The permissions of one client on a resource, as a bit set. Each operation has an allowed bit and a denied bit, and
@@ -112,7 +112,7 @@ function permissionsAt(permissions: HostPermissions | undefined, host: string): 
   if (permissions === undefined) return noPermissions;
   let found = permissions.allHosts | (permissions.at?.get(host) ?? noPermissions);
   if (permissions.ranges === undefined) return found;
-  const address = numericAddress(host);
+  const address = parseAddress(host);
   if (address === undefined) return found;
   for (const [range, granted] of permissions.ranges) if (isInRange(address, range)) found |= granted;
   return found;

@@ -1,3 +1,4 @@
+import { binarySearch } from '@naru/runtime';
 import type { PatternPermissions } from './acl-permissions.ts';
 
 /** A prefix, linked to the longest other prefix that it begins with. */
@@ -57,12 +58,6 @@ export class PrefixTable {
 
   /** The number of prefixes that sort before or equal to `text`. */
   #countUpTo(text: string): number {
-    let [low, high] = [0, this.#sorted.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#sorted[middle] as Prefix).text <= text) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return binarySearch(this.#sorted.length, (index) => (this.#sorted[index] as Prefix).text > text);
   }
 }

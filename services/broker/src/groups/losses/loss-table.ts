@@ -1,3 +1,4 @@
+import { binarySearch } from '@naru/runtime';
 import type { LossRecord, LossValue } from '../records/loss-record.ts';
 import { noLoss } from './loss-rules.ts';
 
@@ -107,12 +108,7 @@ export class TopicLosses {
 
   /** The position that the partition has, or would have. */
   #seek(partition: number): number {
-    let [low, high] = [0, this.#cells.length / this.#width];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#cells[middle * this.#width]! < partition) low = middle + 1;
-      else high = middle;
-    }
-    return low * this.#width;
+    const width = this.#width;
+    return width * binarySearch(this.#cells.length / width, (row) => this.#cells[row * width]! >= partition);
   }
 }

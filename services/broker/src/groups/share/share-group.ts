@@ -1,3 +1,4 @@
+import { binarySearch } from '@naru/runtime';
 import { isDeepStrictEqual } from 'node:util';
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { groups } from '@naru/rpc';
@@ -204,11 +205,5 @@ export class ShareGroup {
 
 /** The index that `id` has in a sorted list, or would have. */
 function positionIn(ids: readonly string[], id: string): number {
-  let [low, high] = [0, ids.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (ids[middle]! < id) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return binarySearch(ids.length, (index) => ids[index]! >= id);
 }

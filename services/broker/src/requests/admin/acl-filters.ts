@@ -1,3 +1,4 @@
+import { binarySearch } from '@naru/runtime';
 import type { broker } from '@naru/rpc';
 import {
   type AclEntry,
@@ -85,11 +86,6 @@ function* beginningWith(node: FilterNode, prefix: string): Iterable<FilterNode> 
   if (nameless !== undefined) yield nameless;
   node.sortedNames ??= [...(node.children?.keys() ?? [])].filter((name) => name !== undefined).sort();
   const names = node.sortedNames;
-  let [low, high] = [0, names.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((names[middle] as string) < prefix) low = middle + 1;
-    else high = middle;
-  }
-  for (; names[low]?.startsWith(prefix); low++) yield node.children?.get(names[low]) as FilterNode;
+  const first = binarySearch(names.length, (index) => (names[index] as string) >= prefix);
+  for (let at = first; names[at]?.startsWith(prefix); at++) yield node.children?.get(names[at]) as FilterNode;
 }

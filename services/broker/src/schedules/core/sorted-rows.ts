@@ -1,3 +1,5 @@
+import { binarySearch } from '@naru/runtime';
+
 /** The first two numbers of a row are its key. */
 export type Key = readonly [number, number, ...number[]];
 
@@ -96,17 +98,7 @@ export class SortedRows<Row extends Key> {
   /** The block and the index that follow the last row up to `key`. */
   #after(key: Key): [number, number] {
     const blocks = this.#blocks;
-    const at = Math.max(0, countWhile(blocks.length, (i) => this.#compare(blocks[i] as Block, 0, key) <= 0) - 1);
-    return [at, countWhile(blocks[at]?.length ?? 0, (i) => this.#compare(blocks[at] as Block, i, key) <= 0)];
+    const at = Math.max(0, binarySearch(blocks.length, (i) => this.#compare(blocks[i] as Block, 0, key) > 0) - 1);
+    return [at, binarySearch(blocks[at]?.length ?? 0, (i) => this.#compare(blocks[at] as Block, i, key) > 0)];
   }
-}
-
-function countWhile(length: number, holds: (index: number) => boolean): number {
-  let low = 0;
-  for (let high = length; low < high; ) {
-    const middle = (low + high) >>> 1;
-    if (holds(middle)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
