@@ -107,7 +107,8 @@ export const layers: Readonly<Record<string, Layer>> = {
   'services/broker/src/security': {
     packages: ['runtime', 'observability', 'config', 'kafka-protocol'],
     within: ['metadata', 'compile-pattern.ts'],
-    node: ['node:crypto'],
+    // The address checks of net are pure.
+    node: ['node:crypto', 'node:net'],
   },
   'services/broker/src/observability/timeline': { packages: [], within: ['metadata'] },
   'services/broker/src/config': {
@@ -161,7 +162,7 @@ export const layers: Readonly<Record<string, Layer>> = {
     within: ['groups/records', 'groups/classic', 'groups/server-assigned'],
   },
   'services/broker/src/groups/share': {
-    packages: ['kafka-protocol', 'rpc'],
+    packages: ['kafka-protocol', 'rpc', 'runtime'],
     within: ['groups/records', 'groups/server-assigned', 'groups/streams/content-hash.ts'],
   },
   'services/broker/src/groups': {

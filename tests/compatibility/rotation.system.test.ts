@@ -5,7 +5,6 @@ import type { SourceFields, SourceRecord } from '../../services/connect/src/api/
 import { installTimeoutMs, obtainProgram } from '../connect/harness/programs.ts';
 import { DrivenSource, loadFileSource } from '../connect/rotation/driven-source.ts';
 import { type Layout, LogSite } from '../connect/rotation/log-site.ts';
-import { runSchedule } from '../connect/rotation/schedule.ts';
 import { checkOutRelease, isInHistory } from './release-code.ts';
 import { releases } from './releases.ts';
 
@@ -19,29 +18,6 @@ describe.skipIf(!isInHistory(release))('FileStreamSource and 0.8.0', () => {
     logrotate = await obtainProgram('logrotate', { debian: 'logrotate' });
     [released, current] = [await loadFileSource(checkOutRelease(release)), await loadFileSource()];
   }, installTimeoutMs);
-
-  // The layout and the first violation identify the fault. The first seed only saves time.
-  test.each([
-    [
-      'leaves a rotated file that is still written',
-      230,
-      /"create","naming":"numbers","compression":"none","olddir":"none".*\nlate line .* on the disk/,
-    ],
-    [
-      'skips a rotated file that is not compressed',
-      40,
-      /"create","naming":"numbers","compression":"none","olddir":"none".*\nline .* on the disk/,
-    ],
-    ['skips a compressed file', 9, /"compression":"delaycompress","olddir":"none".*\nline .* on the disk/],
-    ['stops at a hole', 3, /"copytruncate".*"appends":false.*\n(nobody wrote "\\u0000|the task fails.*line.max.bytes)/],
-  ])('the schedules find that 0.8.0 %s', { timeout: 300_000 }, async (_, firstSeed, pattern) => {
-    for (let seed = firstSeed; seed < firstSeed + 500; seed++) {
-      const { violations, transcript } = await runSchedule(seed, released, logrotate);
-      if (!pattern.test(`${transcript[0]}\n${violations[0]}`)) continue;
-      return expect((await runSchedule(seed, current, logrotate)).violations, `seed ${seed}`).toEqual([]);
-    }
-    expect.unreachable('no schedule has found the fault');
-  });
 
   test.each(['create', 'copytruncate'] as const)('offsets continue in both directions with %s', async (method) => {
     const plain = { naming: 'numbers', compression: 'none', olddir: 'none', keep: 99 } as const;

@@ -6,8 +6,6 @@ import { apis } from '@naru/kafka-protocol';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { expect, test, vi } from 'vitest';
 import { KafkaPeer } from '../../services/broker/src/listeners/testing/kafka-peer.ts';
-import { checkOutRelease, isInHistory } from '../compatibility/release-code.ts';
-import { releases } from '../compatibility/releases.ts';
 import { freePortOffset } from '../harness/ports.ts';
 import { launcher, Program } from '../harness/processes.ts';
 import { partitionsOf } from '../harness/topics.ts';
@@ -177,7 +175,7 @@ test('a deletion by id never deletes the next topic with that name', async () =>
 
 /** Runs `work` on a single node with these data directories, and kills the node unless `work` has stopped it. */
 async function runNode(
-  { offset, directories, command = launcher('naru') }: { offset: number; directories: string[]; command?: string },
+  { offset, directories }: { offset: number; directories: string[] },
   work: (client: Client, node: Program) => Promise<unknown>,
 ): Promise<void> {
   const [broker, controller] = [`127.0.0.1:${9092 + offset}`, `127.0.0.1:${9093 + offset}`];
@@ -189,7 +187,7 @@ async function runNode(
     KAFKA_LOG_DIRS: directories.join(),
     KAFKA_METRICS_PORT: `${9404 + offset}`,
   };
-  const node = new Program(command, ['server'], { cwd: cluster.path(''), env });
+  const node = new Program(launcher('naru'), ['server'], { cwd: cluster.path(''), env });
   const client = new Client({ bootstrapServers: broker, logger: false });
   try {
     await node.waitUntilReady('naru server', () => node.stdout.includes('ready server'), 120_000, 5);
@@ -218,14 +216,4 @@ test('a log is served after it was moved by hand into a directory that has retur
   await runNode({ offset, directories: [first] }, (client, node) => fill(client).then(() => node.stop()));
   renameSync(join(first, 't-0'), join(second, 't-0'));
   await runNode({ offset, directories: [first, second] }, expectFilled);
-});
-
-test.skipIf(!isInHistory(releases['0.4.0']))('release 0.4.0 replays a journal that has anchors', async () => {
-  const node = { offset: await freePortOffset(1, 1), directories: [cluster.path('c')] };
-  await runNode(node, fill);
-  // As after a power failure, only the journal has the last records.
-  const segment = cluster.path('c/t-0/00000000000000000000.log');
-  truncateSync(segment, statSync(segment).size >> 1);
-  await runNode({ ...node, command: join(checkOutRelease(releases['0.4.0']), 'bin/naru') }, expectFilled);
-  await runNode(node, expectFilled);
 });

@@ -54,11 +54,10 @@ export class HostCluster implements AsyncDisposable {
     renameSync(`${path}.new`, path);
   }
 
-  /** `program` is the `naru` command of any release. */
-  async start(names = this.names, program = launcher('naru')): Promise<void> {
+  async start(names = this.names): Promise<void> {
     const starts = names.map((name) => {
       const options = `NODE_OPTIONS=--require "${join(this.folder, `clock-${this.hostOf(name)}.cjs`)}"`;
-      const command = ['env', options, program, name.startsWith('b') ? 'broker' : 'coordinator'];
+      const command = ['env', options, launcher('naru'), name.startsWith('b') ? 'broker' : 'coordinator'];
       const node = new NodeProcess(this.folder, name, { command, settings: this.#settingsOf(name) });
       this.#nodes.set(name, node);
       return node.start();

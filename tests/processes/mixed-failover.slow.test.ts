@@ -3,19 +3,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { TopicDescription } from '@naru/client';
 import { expect, test } from 'vitest';
 import { isInHistory } from '../compatibility/release-code.ts';
-import { isBefore, releases } from '../compatibility/releases.ts';
+import { base } from '../compatibility/releases.ts';
 import { createTopic } from '../harness/topics.ts';
 import { startMixedNodes } from './mixed-nodes.ts';
 
-const cases = Object.values(releases)
-  .filter(({ version }) => !isBefore(version, '0.7.0'))
-  .flatMap((release) => (['earlier', 'current'] as const).map((second) => [release.version, second] as const));
-
-test.skipIf(!Object.values(releases).every(isInHistory)).each(cases)(
-  'beside %s, each frozen broker is replaced before its session expires, if the second runs the %s release',
+test.skipIf(!isInHistory(base)).each(['earlier', 'current'] as const)(
+  `beside ${base.version}, each frozen broker is replaced before its session expires, if the second runs the %s release`,
   { timeout: 300_000 },
-  async (version, second) => {
-    const { client, nodes, run } = await startMixedNodes(releases[version]);
+  async (second) => {
+    const { client, nodes, run } = await startMixedNodes(base);
     await Promise.all([run(2, second), run(3, 'current')]);
     await createTopic(client, { name: 't', partitions: 3, replicationFactor: 3 });
     const [admin, producer] = [client.admin(), client.producer()];

@@ -1,16 +1,13 @@
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { Client, PostponeError, type TopicDescription } from '@naru/client';
+import { Client, type TopicDescription } from '@naru/client';
 import { SeededRandom } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../compatibility/archives.ts';
-import { isInHistory } from '../compatibility/release-code.ts';
-import { releases } from '../compatibility/releases.ts';
 import { startLocalCluster } from '../harness/local-cluster.ts';
 import { Program } from '../harness/processes.ts';
 import { createTopic } from '../harness/topics.ts';
-import { startMixedNodes } from './mixed-nodes.ts';
 
 const patience = { timeout: 120_000 };
 
@@ -58,44 +55,3 @@ test('100,000 jobs on 1,000 keys keep their order while workers and leaders are 
   }
   expect(completed).toEqual(counts);
 });
-
-test.skipIf(!isInHistory(releases['0.7.0']))(
-  'a queue of 0.7.0 refuses order, has it after the upgrade, and loses no waiting job in a downgrade',
-  { timeout: 400_000 },
-  async () => {
-    const { client, run } = await startMixedNodes(releases['0.7.0']);
-    await createTopic(client, { name: 'q', partitions: 1, replicationFactor: 1 });
-    const jobsOf = (key: string) => Array.from({ length: 300 }, (_, i) => key + i);
-    const jobs = jobsOf('').flatMap((i) => ['a', 'b'].map((key) => ({ topic: 'q', key, value: key + i })));
-    await client.producer().sendMany(jobs);
-    const options = { groupId: 'q', topics: ['q'], concurrency: 8 };
-    const unordered = client.worker({ ...options, rateLimit: { jobs: 20, perMs: 60_000 } }, ({ offset }) => {
-      throw new PostponeError(2_000 - 100 * Number(offset));
-    });
-    await expect.poll(() => unordered.counters.released, patience).toBe(20);
-    await unordered.close();
-    const ran: string[] = [];
-    const startOrdered = () =>
-      client.worker({ ...options, orderBy: 'key' }, ({ key, value }) => {
-        if (`${key}` === 'a') throw new PostponeError(500);
-        ran.push(`${value}`);
-      });
-    await expect(startOrdered().done).rejects.toThrow('needs an upgrade of all brokers');
-    await run(2, 'earlier');
-    await run(1, 'current');
-    await expect(startOrdered().done).rejects.toThrow('needs an upgrade of broker 2');
-    const changes = [{ resource: { type: 'group', name: 'q' }, set: { 'share.key.concurrency': 1 } }] as const;
-    await expect(client.admin().incrementalAlterConfigs(changes).orThrow()).rejects.toThrow();
-    expect(ran).toEqual([]);
-
-    await run(2, 'current');
-    await client.admin().incrementalAlterConfigs(changes).orThrow();
-    const worker = startOrdered();
-    await expect.poll(() => ran, patience).toEqual(jobsOf('b'));
-    await worker.close();
-
-    await run(1, 'earlier');
-    client.worker(options, ({ value }) => void ran.push(`${value}`));
-    await expect.poll(() => ran, patience).toEqual(expect.arrayContaining(jobsOf('a')));
-  },
-);

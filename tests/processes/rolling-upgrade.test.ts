@@ -11,10 +11,8 @@ import { run } from '../harness/processes.ts';
 import { checkSchedules } from '../harness/schedules/checker.ts';
 import { remindersTopic, ScheduleWorkload } from '../harness/schedules/workload.ts';
 import { RollingNodes } from './rolling-nodes.ts';
-import { expectedQueue, resumeQueue, writeQueue } from './stored-queue.ts';
 
-// Release 0.1.0 cannot say when a node may be restarted. The tests of the playbooks upgrade it.
-const upgraded = Object.values(releases).slice(1);
+const upgraded = Object.values(releases).filter(({ version }) => !isBefore(version, '0.9.0'));
 const hasReleases = Object.values(releases).every(isInHistory);
 
 let nodes: RollingNodes;
@@ -122,9 +120,9 @@ test.skipIf(!hasReleases).each(upgraded)(
       .createTopics([{ name: 't', partitions: 6, replicationFactor: 3 }])
       .orThrow();
     const producer = client.producer();
-    const expectJobs = isBefore(release.version, '0.4.0') ? undefined : await startQueue(client);
-    const expectSchedules = isBefore(release.version, '0.6.0') ? undefined : await startSchedules(client);
-    const expectOrder = isBefore(release.version, '0.8.0') ? undefined : startOrderedQueue(client);
+    const expectJobs = await startQueue(client);
+    const expectSchedules = await startSchedules(client);
+    const expectOrder = startOrderedQueue(client);
     const acknowledged: string[] = [];
     let isWriting = true;
     const writing = (async () => {
@@ -160,9 +158,9 @@ test.skipIf(!hasReleases).each(upgraded)(
     const read: string[] = [];
     for await (const { value } of consumer) if (read.push(`${value}`) === acknowledged.length) break;
     expect(read.toSorted()).toEqual(acknowledged.toSorted());
-    await expectJobs?.(acknowledged);
-    await expectOrder?.(acknowledged);
-    await expectSchedules?.();
+    await expectJobs(acknowledged);
+    await expectOrder(acknowledged);
+    await expectSchedules();
   },
   400_000,
 );
@@ -192,48 +190,4 @@ test.skipIf(!hasReleases)(
     expect((await producer.send({ topic: 't', value: 'd' })).offset).toBe(3n);
   },
   200_000,
-);
-
-test.skipIf(!hasReleases)(
-  'release 0.3.0 loads and compacts the records of a share group without losing its progress',
-  async () => {
-    const settings = {
-      ...broker(1),
-      'coordinator.connect': `localhost:${port(2181, 1)}`,
-      'min.insync.replicas': 1,
-      'offsets.topic.num.partitions': 1,
-    };
-    await nodes.restart('coordinator', 1, {
-      ...coordinator(1),
-      members: `1@localhost:${port(2888, 1)}:${port(2181, 1)}`,
-    });
-    await nodes.restart('broker', 1, settings);
-    const connect = (): Client => new Client({ bootstrapServers: `localhost:${port(9092, 1)}` });
-    {
-      await using client = connect();
-      await writeQueue(client);
-    }
-    await nodes.stop('broker', 1);
-    const cleaning = { 'log.roll.ms': 100, 'log.cleaner.backoff.ms': 100, 'log.cleaner.min.cleanable.ratio': 0 };
-    await nodes.restart('broker', 1, { ...settings, ...cleaning }, 'SIGTERM', commandOf(releases['0.3.0']));
-    {
-      await using client = connect();
-      const admin = client.admin();
-      /** The commit rolls the segment. Compaction then removes the first record, which a later group epoch replaced. */
-      const firstOffset = async (): Promise<bigint | undefined> => {
-        await admin.alterGroupOffsets('other', [{ topic: 'jobs', partition: 0, offset: 1n }]).orThrow();
-        await using consumer = client.consumer({ autoOffsetReset: 'earliest' });
-        consumer.assign([{ topic: '__consumer_offsets', partition: 0 }]);
-        for await (const record of consumer) return record.offset;
-        return undefined;
-      };
-      await expect.poll(firstOffset, { timeout: 60_000, interval: 500 }).toBeGreaterThan(0n);
-      expect(await admin.listGroups()).toMatchObject([{ groupId: 'other' }]);
-    }
-    await nodes.stop('broker', 1);
-    await nodes.restart('broker', 1, settings);
-    await using client = connect();
-    expect(await resumeQueue(client)).toMatchObject(expectedQueue);
-  },
-  300_000,
 );

@@ -7,8 +7,6 @@ import { BatchBuilder } from '@naru/record';
 import { brokerMethods, createRpc } from '@naru/rpc';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { afterEach, expect, test, vi } from 'vitest';
-import { checkOutRelease, isInHistory } from '../compatibility/release-code.ts';
-import { isBefore, releases } from '../compatibility/releases.ts';
 import { runTool } from '../harness/processes.ts';
 import { HostCluster, hosts } from './host-cluster.ts';
 
@@ -182,34 +180,4 @@ test('partitions with two replicas serve after all hosts were killed and one doe
     await write('t', partition);
     expect(await countOf('t', partition)).toBe(200);
   }
-});
-
-/** The releases whose nodes do not name their hosts. */
-const earlier = Object.values(releases).filter(({ version }) => isBefore(version, '0.5.0'));
-
-test.skipIf(!earlier.every(isInHistory))('brokers and coordinators of earlier releases lead and witness', async () => {
-  const programs = earlier.map((release) => join(checkOutRelease(release), 'bin/naru'));
-  cluster = await HostCluster.create(hosts);
-  await cluster.start(['c1', 'c2', 'c3'], programs.at(-1));
-  await cluster.start(['b2']);
-  for (const [index, program] of programs.entries()) {
-    await cluster.kill(['b1']);
-    await Promise.all([cluster.start(['b1'], program), cluster.start(['b3'])]);
-    const topic = `t${index}`;
-    await create(topic, [[1, 3]], { 'min.insync.replicas': '1' });
-    await write(topic);
-    // The controller, broker 2, leaves the removal of the last follower to the leader.
-    await cluster.kill(['b3']);
-    await write(topic);
-    await expect.poll(() => partitionsOf(topic)).toMatchObject([{ leader: 1, isr: [1], elr: [] }]);
-  }
-  await create('t', [[2, 1]], { 'min.insync.replicas': '1' });
-  await write('t');
-  cluster.setClock(2, eightDaysMs);
-  await untilReported('b2', 'no other host confirms');
-  await cluster.kill(['b1']);
-  await delay(retentionChecksMs);
-  expect(await countOf('t')).toBe(100);
-  for (const host of hosts) cluster.setClock(host, eightDaysMs);
-  await expect.poll(() => countOf('t'), patiently).toBe(0);
 });

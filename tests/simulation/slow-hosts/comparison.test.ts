@@ -1,14 +1,11 @@
 // Row 111. `npm run sim:slow-hosts` plays all cases, and compares them with earlier releases.
-import { describe, expect, test } from 'vitest';
-import { isInHistory } from '../../compatibility/release-code.ts';
-import { releases } from '../../compatibility/releases.ts';
+import { expect, test } from 'vitest';
 import { play } from './cases.ts';
-import type { Cluster, Version } from './cluster.ts';
+import type { Cluster } from './cluster.ts';
 import { faults } from './faults.ts';
-import { regressionsOf } from './verdict.ts';
 
 const options = { timeout: 180_000 };
-const run = (name: string, ...versions: Version[]) => play({ name, versions, seed: 1 });
+const run = (name: string) => play({ name, versions: [], seed: 1 });
 
 const toleratedIn = ({ hosts }: Cluster): string[] =>
   hosts.flatMap(({ broker }) =>
@@ -80,18 +77,4 @@ test('a condition says why a partition needs a slow broker', options, async () =
   expect(toleratedIn(cluster)).toEqual([
     expect.stringMatching(/broker 1 on b1 needs .* until three brokers are registered/),
   ]);
-});
-
-describe.runIf(isInHistory(releases['0.8.0']))('0.8.0', () => {
-  test('is found to excuse a degraded disk', options, async () => {
-    const [earlier, current] = [await run('replay/degraded', '0.8.0'), await run('replay/degraded')];
-    expect(regressionsOf(earlier, [current])).toEqual(['median']);
-  });
-
-  test.each<[string, Version[]]>([
-    ['idle/sync-300', ['0.8.0', 'current']],
-    ['idle/starved', ['current', '0.8.0']],
-  ])('fails over in %s with the brokers %j', options, async (name, versions) => {
-    expect(await run(name, ...versions)).toMatchObject({ movesCount: 1, medianMs: expect.toSatisfy((ms) => ms < 10) });
-  });
 });

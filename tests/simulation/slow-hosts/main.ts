@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { releases } from '../../compatibility/releases.ts';
+import { isBefore, releases } from '../../compatibility/releases.ts';
 import {
   interruptedStatus,
   interruption,
@@ -16,11 +16,11 @@ import { caseNames, type Outcome, play, type Run } from './cases.ts';
 import type { Version } from './cluster.ts';
 import { regressionsOf } from './verdict.ts';
 
-const usage = `npm run sim:slow-hosts -- [--cases PATTERN] [--seed 1] [--workers 2] [--code current] [--against 0.7.0,0.8.0]
+const usage = `npm run sim:slow-hosts -- [--cases PATTERN] [--seed 1] [--workers 2] [--code current] [--against 0.9.1]
    Plays each load with no fault, one fault and two faults, and compares the code with earlier releases.
    --cases PATTERN   a regular expression for names such as replay/degraded. a+b: b follows two seconds after a.
                      a>b: a ends and b begins when the leaders move
-   --code LIST       a release or current, or one for each broker, as in 0.8.0,current,0.8.0
+   --code LIST       a release or current, or one for each broker, as in 0.9.1,current,0.9.1
    --list            prints the names of the cases
    --trace           plays the cases only with --code, and prints what the brokers log
 A dash in place of the duplicates means that the backup has not finished.
@@ -30,8 +30,8 @@ const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
 const options = { cases: text, seed: text, workers: text, code: text, against: text, list: flag, trace: flag };
 
 function versionsIn(list: string): Version[] {
-  const unknown = list.split(',').find((name) => name !== 'current' && !(name in releases));
-  if (unknown !== undefined) throw new UsageError(`'${unknown}' is neither a release nor current`);
+  const unknown = list.split(',').find((name) => name !== 'current' && (!(name in releases) || isBefore(name, '0.9.0')));
+  if (unknown !== undefined) throw new UsageError(`'${unknown}' is neither current nor a release from 0.9.0 on`);
   return list.split(',') as Version[];
 }
 
@@ -109,7 +109,7 @@ await runCommand(async () => {
     for (const name of names) console.log(format(await play({ name, versions: code, seed }, new RunLog(console.log))));
     return 0;
   }
-  const columns = [...versionsIn(values.against ?? '0.7.0,0.8.0').map((version) => [version]), code];
+  const columns = [...versionsIn(values.against ?? '0.9.1').map((version) => [version]), code];
   const rows = names.map((name) => columns.map((versions) => ({ name, versions, seed })));
   return compare(rows, wholeNumber('workers', values.workers ?? '2'));
 });

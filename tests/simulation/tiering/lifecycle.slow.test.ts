@@ -98,13 +98,10 @@ test('a consumer in the rack of a follower reads the remote and the local record
     expect(await read({ 'client.rack': `r${followers()[0]}` }, protocol)).toEqual(numbers(35));
 });
 
-test('a tiered topic bars older brokers and keeps its backup, until it is disabled', async () => {
-  const { cluster, sim, run, send, offload, wire, call, read } = await tieredWorld();
-  const version = (): unknown =>
-    JSON.parse(Buffer.from(cluster.coordinators[0]?.tree().get('/cluster/id')?.data ?? []).toString()).version;
+test('a tiered topic keeps its backup, until it is disabled', async () => {
+  const { sim, run, send, offload, wire, call, read } = await tieredWorld();
   await send(3);
   await offload();
-  expect(version()).toBe(2);
   expect((await call('disableBackup')).errorMessage).toContain('tiered');
   expect((await call('enableBackup', { url, excludedTopics: [topic] })).errorMessage).toContain('tiered');
   await run(wire().alter({ 'remote.log.copy.disable': true, 'local.retention.ms': -2 }));
@@ -113,7 +110,7 @@ test('a tiered topic bars older brokers and keeps its backup, until it is disabl
   expect(await read()).toEqual(numbers(5));
   await run(wire().alter({ 'remote.storage.enable': false, 'remote.log.delete.on.disable': true }));
   await sim.runFor(1_000);
-  expect([version(), await read()]).toEqual([1, numbers(2, 3)]);
+  expect(await read()).toEqual(numbers(2, 3));
   expect((await call('disableBackup')).errorMessage).toBe('');
 });
 

@@ -7,7 +7,7 @@ import { parseBrokerConfig } from './broker-config.ts';
 
 const broker = parseBrokerConfig({ 'broker.id': 1 });
 
-test.each(['group.share.delivery.count.limit', 'backup.interval.ms', 'log.local.retention.ms'])(
+test.each(['group.share.delivery.count.limit', 'backup.spread.max.ms', 'log.local.retention.ms'])(
   'a broker does not start with an invalid value of %s',
   (name) => expect(() => parseBrokerConfig({ 'broker.id': 1, [name]: 'many' })).toThrow(/'many'|"many"/),
 );

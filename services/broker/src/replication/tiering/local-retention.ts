@@ -20,7 +20,6 @@ export interface LocalRetentionOptions {
   readonly partitions: () => readonly Partition[] | undefined;
   readonly saved: SavedLogs;
   readonly gate: Pick<RemovalGate, 'start' | 'tier'>;
-  /** Whether no broker without tiered storage is registered or can start. */
   readonly isSuspended: () => boolean;
   /** Never rejects. */
   readonly requestRound: () => Promise<void>;
