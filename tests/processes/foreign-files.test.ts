@@ -1,5 +1,5 @@
 // Rows 98, 100 on real processes: files and requests that refer to another log.
-import { cpSync, readdirSync, readFileSync, renameSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { apis } from '@naru/kafka-protocol';

@@ -30,7 +30,9 @@ const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
 const options = { cases: text, seed: text, workers: text, code: text, against: text, list: flag, trace: flag };
 
 function versionsIn(list: string): Version[] {
-  const unknown = list.split(',').find((name) => name !== 'current' && (!(name in releases) || isBefore(name, '0.9.0')));
+  const unknown = list
+    .split(',')
+    .find((name) => name !== 'current' && (!(name in releases) || isBefore(name, '0.9.0')));
   if (unknown !== undefined) throw new UsageError(`'${unknown}' is neither current nor a release from 0.9.0 on`);
   return list.split(',') as Version[];
 }

@@ -1,5 +1,4 @@
 import {
-  type CheckedConfig,
   type ConfigInput,
   type ConfigValues,
   defineConfig,
@@ -35,7 +34,7 @@ import { requestLimitSettings, requestSettings } from './settings/request-settin
 import { shareGroupSettings } from './settings/share-group-settings.ts';
 import { compactionSettings, scrubSettings, storageSettings } from './settings/storage-settings.ts';
 import { streamsGroupSettings } from './settings/streams-group-settings.ts';
-import { localRetentionSettings, topicDefaultSettings, topicDefaultsOf } from './settings/topic-defaults.ts';
+import { topicDefaultSettings, topicDefaultsOf } from './settings/topic-defaults.ts';
 import { transactionSettings } from './settings/transaction-settings.ts';
 import {
   clientAuthRemarks,

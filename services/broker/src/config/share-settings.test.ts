@@ -12,10 +12,13 @@ test.each(['group.share.delivery.count.limit', 'backup.spread.max.ms', 'log.loca
   (name) => expect(() => parseBrokerConfig({ 'broker.id': 1, [name]: 'many' })).toThrow(/'many'|"many"/),
 );
 
-test.each([true, false])('a file of 0.9.1 with group.share.strict.settings.enable=%s still starts a broker', (value) => {
-  const { remarks } = parseBrokerConfig({ 'broker.id': 1, 'group.share.strict.settings.enable': value });
-  expect(remarks).toEqual([expect.stringContaining('without effect: group.share.strict.settings.enable')]);
-});
+test.each([true, false])(
+  'a file of 0.9.1 with group.share.strict.settings.enable=%s still starts a broker',
+  (value) => {
+    const { remarks } = parseBrokerConfig({ 'broker.id': 1, 'group.share.strict.settings.enable': value });
+    expect(remarks).toEqual([expect.stringContaining('without effect: group.share.strict.settings.enable')]);
+  },
+);
 
 test('values that an earlier release has stored are loaded within the limits, but cannot be set', () => {
   const stored = new Map([

@@ -288,3 +288,7 @@ it('the former directories that release 0.9.0 has stored are read', () => {
   const { former } = decodeDirectory('/brokers/directories/3', Buffer.from(stored));
   expect(former).toEqual([{ directoryId: 'old', since: 15 }]);
 });
+
+it('the cluster id that release 0.9.1 has stored beside a tiered topic is read', () => {
+  expect(decodeClusterId(paths.clusterId, Buffer.from('{"version":2,"id":"a"}'))).toBe('a');
+});

@@ -1,4 +1,4 @@
-import { peerMethods, type Rpc, type RpcChannel, RpcError } from '@naru/rpc';
+import { peerMethods, type Rpc, type RpcChannel } from '@naru/rpc';
 import type { Address } from '@naru/runtime';
 import type { LogManager } from '../log/log-manager.ts';
 import { replicaKey } from '../metadata/znode-codecs.ts';

@@ -55,7 +55,7 @@ function changed(view: ClusterView, change: RebalanceChange, nowMs: number): Reb
 }
 
 function started(view: ClusterView, change: RebalanceChange, start: NewRebalance, nowMs: number): Rebalance | Refusal {
-  const { brokers, topics, rebalance: previous } = view.image;
+  const { topics, rebalance: previous } = view.image;
   if (previous !== undefined && isInProgress(previous)) {
     return refuse('REASSIGNMENT_IN_PROGRESS', `The ${previous.description} is in progress. Wait for it or cancel it.`);
   }

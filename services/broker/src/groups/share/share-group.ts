@@ -1,7 +1,7 @@
-import { binarySearch } from '@naru/runtime';
 import { isDeepStrictEqual } from 'node:util';
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { groups } from '@naru/rpc';
+import { binarySearch } from '@naru/runtime';
 import type { ShareGroupRecord } from '../records/share-group-records.ts';
 import { MemberDeadlines } from '../server-assigned/member-deadlines.ts';
 import type { TopicCatalog } from '../server-assigned/topic-catalog.ts';

@@ -93,7 +93,7 @@ export class EndGate {
   }
 
   async #permits(log: PartitionLog, followed: FollowedLeader, request: TruncationRequest): Promise<boolean> {
-    const { brokerId, image, logger } = this.#options;
+    const { brokerId, logger } = this.#options;
     const { state, stateVersion = -1 } = this.#context.partitionOf(log) ?? {};
     // The metadata already names another leader, and the replica is about to follow that leader.
     if (state?.leaderEpoch !== followed.leaderEpoch) return false;

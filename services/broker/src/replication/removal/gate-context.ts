@@ -45,7 +45,6 @@ export interface WithheldRemoval {
   readonly retry?: () => void;
 }
 
-
 /** What the parts of the gate share: the evidence in the metadata, and the account of their decisions. */
 export class GateContext {
   readonly options: GateOptions;

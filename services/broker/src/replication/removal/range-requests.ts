@@ -1,5 +1,5 @@
 import { peerMethods, type replication } from '@naru/rpc';
-import { type Clock, type Timer } from '@naru/runtime';
+import type { Clock, Timer } from '@naru/runtime';
 import { forEachConcurrently } from '../../log/concurrently.ts';
 import type { GateOptions } from './gate-context.ts';
 

@@ -124,7 +124,7 @@ export class RepairGate {
     { leader, leaderEpoch }: FollowedLeader,
     isWanted: () => boolean,
   ): Promise<PartitionLog | undefined> {
-    const { runtime, peers, image } = this.#options;
+    const { runtime, peers } = this.#options;
     let needsSpace = !(await hasRoomFor(runtime.disk, log.directory, range.sizeBytes));
     const [next] = range.later;
     assert(next !== undefined, 'a fetched segment ends where the next one starts');

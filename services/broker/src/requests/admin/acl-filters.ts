@@ -1,5 +1,5 @@
-import { binarySearch } from '@naru/runtime';
 import type { broker } from '@naru/rpc';
+import { binarySearch } from '@naru/runtime';
 import {
   type AclEntry,
   patternKey,

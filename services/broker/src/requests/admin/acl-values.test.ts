@@ -1,11 +1,7 @@
 import type { broker } from '@naru/rpc';
-import { TurnScheduler } from '@naru/runtime';
-import { createSimulation } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
 import { clientApis } from '../client-apis.ts';
 import { parseNewAcl } from './acl-values.ts';
-import { createAcls } from './acls.ts';
-import type { AclDependencies } from './admin-dependencies.ts';
 
 type Acl = broker.Acl;
 

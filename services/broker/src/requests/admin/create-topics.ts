@@ -214,9 +214,7 @@ export async function createTopicsAtController(
     };
     return topicResult(
       topic.name,
-      await asController(controller, (term) =>
-        term.createTopic(spec, request.validateOnly),
-      ),
+      await asController(controller, (term) => term.createTopic(spec, request.validateOnly)),
     );
   };
   const topics: broker.TopicResult[] = [];
