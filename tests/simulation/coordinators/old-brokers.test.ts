@@ -22,6 +22,7 @@ beforeEach(async () => {
     { kind: 'set-data', path: paths.brokerLocation(3), data: location },
   ];
   await cluster.sim.complete(cluster.closeBroker(3));
+  cluster.node('b3').crash();
 });
 
 const registered = (): number[] => [...cluster.broker(1).publisher.image.brokers.keys()].sort();

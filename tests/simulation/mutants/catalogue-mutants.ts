@@ -201,7 +201,7 @@ export const catalogueMutants: readonly Mutant[] = [
   {
     name: 'truncate-on-the-word-of-any-leader',
     file: 'services/broker/src/replication/core/truncation-rule.ts',
-    line: "if (mayBeCommitted) return election.mayRefuse && !isSuperseded ? 'refuse' : 'quarantine';",
+    line: "if (mayBeCommitted) return isSuperseded ? 'quarantine' : 'refuse';",
     wrong: "if (mayBeCommitted && isSuperseded) return 'quarantine';",
     guard: 'row 67: R8',
     test: 'tests/simulation/replication/restarted-replicas.test.ts',

@@ -149,7 +149,7 @@ function withWarning(
   result: broker.ConfigDescription,
 ): broker.ConfigDescription {
   if (change?.resource === undefined || result.errorCode !== errorCodes.NONE) return result;
-  const warnings = [...deadLetterWarnings(change, deadLetterPrefix).values()];
+  const warnings = deadLetterWarnings(change, deadLetterPrefix);
   for (const warning of warnings) logger?.warn({ groupId: change.resource.name }, warning);
   return { ...result, errorMessage: warnings.join(' ') };
 }

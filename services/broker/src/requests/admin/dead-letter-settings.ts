@@ -29,9 +29,9 @@ export function deadLetterRefusal(
 }
 
 /** Kafka accepts a name without the prefix, and the operator can still change the prefix. */
-export function deadLetterWarnings({ resource, set }: broker.ConfigAlteration, prefix: string): [string, string][] {
+export function deadLetterWarnings({ resource, set }: broker.ConfigAlteration, prefix: string): string[] {
   const topic = resource?.type === 'group' ? set[nameKey]?.trim() : undefined;
   if (!topic || topic.startsWith(prefix)) return [];
   const effect = 'the value is accepted, but dead records wait until it is corrected';
-  return [[nameKey, `${nameKey} must begin with '${prefix}'; ${effect}.`]];
+  return [`${nameKey} must begin with '${prefix}'; ${effect}.`];
 }
