@@ -2,14 +2,12 @@
 
 import { Client } from '@naru/client';
 import { afterEach, expect, test, vi } from 'vitest';
-import { supportedFeatures } from '../../../services/broker/src/metadata/features.ts';
 import { PeerChannels } from '../../../services/broker/src/replication/peer-channels.ts';
 import { ReplicaComparison } from '../../../services/broker/src/replication/removal/replica-comparison.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
 const partitions = Array.from({ length: 90 }, (_, partition) => partition);
 const replicasCount = 3 * partitions.length;
-const { replica_comparison } = supportedFeatures;
 
 async function writeEverywhere({ sim, client: { runtime } }: SimulatedCluster): Promise<number[]> {
   const client = new Client({ bootstrapServers: 'b2:9092', runtime, logger: false });
@@ -61,7 +59,6 @@ async function workOf(cluster: SimulatedCluster, fault: () => Promise<void> | vo
 
 afterEach(() => {
   vi.restoreAllMocks();
-  Object.assign(supportedFeatures, { replica_comparison });
 });
 
 test('after a crash of all nodes, a replica syncs only its recovered segment and its directory', async () => {
@@ -83,21 +80,16 @@ test('the new epochs of a failover share their syncs', async () => {
   expect(work.operations).toBeLessThan(0.5);
 });
 
-test.each(['is of an earlier release', 'reads slowly'])(
-  'every log is compared once with a broker that %s',
-  async (kind) => {
-    if (kind !== 'reads slowly') Object.assign(supportedFeatures, { replica_comparison: 1 });
-    const cluster = await started();
-    cluster.crashBroker(1);
-    await writeEverywhere(cluster);
-    if (kind === 'reads slowly')
-      for (const { disk } of ['b2', 'b3'].map((name) => cluster.node(name)))
-        disk.times = { ...disk.times, operation: { minMs: 300, meanMs: 300 } };
-    const describe = vi.spyOn(ReplicaComparison.prototype, 'describe');
-    const describeAll = vi.spyOn(ReplicaComparison.prototype, 'describeAll');
-    await cluster.restartBroker(1);
-    await untilInSync(cluster);
-    expect(describe.mock.calls.map(([{ partition }]) => partition).sort((a, b) => a - b)).toEqual(partitions);
-    expect(describeAll.mock.calls.length > 0).toBe(kind === 'reads slowly');
-  },
-);
+test('every log is compared once with a broker that reads slowly', async () => {
+  const cluster = await started();
+  cluster.crashBroker(1);
+  await writeEverywhere(cluster);
+  for (const { disk } of ['b2', 'b3'].map((name) => cluster.node(name)))
+    disk.times = { ...disk.times, operation: { minMs: 300, meanMs: 300 } };
+  const describe = vi.spyOn(ReplicaComparison.prototype, 'describe');
+  const describeAll = vi.spyOn(ReplicaComparison.prototype, 'describeAll');
+  await cluster.restartBroker(1);
+  await untilInSync(cluster);
+  expect(describe.mock.calls.map(([{ partition }]) => partition).sort((a, b) => a - b)).toEqual(partitions);
+  expect(describeAll).toHaveBeenCalled();
+});

@@ -2,7 +2,6 @@
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { permit } from '../../../services/broker/src/log/testing/permit.ts';
-import { supportedFeatures } from '../../../services/broker/src/metadata/features.ts';
 import { DeletedRecords } from '../../../services/broker/src/replication/removal/deleted-records.ts';
 import { RemovalDelay } from '../../../services/broker/src/replication/removal/removal-delay.ts';
 import { Operator } from '../coordinators/operator.ts';
@@ -96,16 +95,6 @@ test('a follower outside the ISR does not make the leader doubt its log start', 
   cluster.sim.network.heal('b1', 'b2');
   await cluster.sim.runFor(1_000);
   expect([cluster.isrOf('t', 0), cluster.logOf(1, 't')?.damage]).toEqual([[1], undefined]);
-});
-
-test('brokers that record no deletions, as before an upgrade, follow the deletion of their leader', async () => {
-  const { recorded_removals } = supportedFeatures;
-  onTestFinished(() => void Object.assign(supportedFeatures, { recorded_removals }));
-  Object.assign(supportedFeatures, { recorded_removals: 0 });
-  const operator = await withRecords();
-  await deleteBefore(operator, 2);
-  const { state } = operator.cluster.broker(1).publisher.image.topics.get('t')?.partitions[0] ?? {};
-  expect([startsOf(operator), state?.deletedBelow]).toEqual([[2, 2, 2], undefined]);
 });
 
 describe('a deletion within a segment of an idle partition, on a full disk', () => {

@@ -2,8 +2,7 @@
 
 import { crc32 } from 'node:zlib';
 import type { SimulatedNode } from '@naru/runtime/simulated';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { supportedFeatures } from '../../../services/broker/src/metadata/features.ts';
+import { describe, expect, test } from 'vitest';
 import { Operator } from '../coordinators/operator.ts';
 
 const settings = { 'min.insync.replicas': 2, 'log.memory.bytes': 0, 'log.scrub.interval.ms': 3_600_000 };
@@ -80,23 +79,17 @@ describe('with other replicas', () => {
     expect([cluster.leaderOf('t', 0), cluster.failures]).toEqual([1, []]);
   });
 
-  test.each(['the leader is of a release that serves no ranges', 'the next segment is unreadable too'])(
-    'the whole log is fetched again if %s',
-    async (obstacle) => {
-      const { peer_assistance } = supportedFeatures;
-      onTestFinished(() => void Object.assign(supportedFeatures, { peer_assistance }));
-      if (obstacle.includes('release')) Object.assign(supportedFeatures, { peer_assistance: 0 });
-      const { cluster, disk } = await withSegments([1, 2, 3]);
-      const contents = () => [0, 3, 6, 9, 12].map((offset) => crc32(disk.contentOf(pathOf(offset))));
-      const intact = contents();
-      flip(6)(disk);
-      if (obstacle.includes('unreadable')) disk.spoilSector(pathOf(9), 0, 'fails');
-      await cluster.sim.complete(Promise.allSettled([cluster.logOf(1, 't')?.read(7, 1, 15)]));
-      await cluster.sim.runUntil(() => cluster.leaderOf('t', 0) === 2 && cluster.isrOf('t', 0).length === 3, 30_000);
-      const sentBytes = cluster.broker(2).replicas.traffic.replicationBytesOut.value;
-      expect([Math.ceil(sentBytes / segmentBytes), contents(), cluster.failures]).toEqual([5, intact, []]);
-    },
-  );
+  test('the whole log is fetched again if the next segment is unreadable too', async () => {
+    const { cluster, disk } = await withSegments([1, 2, 3]);
+    const contents = () => [0, 3, 6, 9, 12].map((offset) => crc32(disk.contentOf(pathOf(offset))));
+    const intact = contents();
+    flip(6)(disk);
+    disk.spoilSector(pathOf(9), 0, 'fails');
+    await cluster.sim.complete(Promise.allSettled([cluster.logOf(1, 't')?.read(7, 1, 15)]));
+    await cluster.sim.runUntil(() => cluster.leaderOf('t', 0) === 2 && cluster.isrOf('t', 0).length === 3, 30_000);
+    const sentBytes = cluster.broker(2).replicas.traffic.replicationBytesOut.value;
+    expect([Math.ceil(sentBytes / segmentBytes), contents(), cluster.failures]).toEqual([5, intact, []]);
+  });
 
   test.each([Number.POSITIVE_INFINITY, 1_500_000])(
     'a power failure at any point of a repair loses nothing, with %d free bytes',

@@ -11,17 +11,16 @@ describe('feature levels', () => {
   });
 
   test('of a later release are kept, and include the lower levels', () => {
-    const features = decode({ features: { transactions: 3, unknown: 1 } });
-    expect(features).toEqual({ transactions: 3, unknown: 1 });
-    expect([3, 4].map((level) => supports(features, 'transactions', level))).toEqual([true, false]);
+    const features = decode({ features: { job_holds: 3, unknown: 1 } });
+    expect(features).toEqual({ job_holds: 3, unknown: 1 });
+    expect([3, 4].map((level) => supports(features, 'job_holds', level))).toEqual([true, false]);
   });
 
   test('name the brokers that need an upgrade', () => {
     const brokers = new Map([
       [1, { features: supportedFeatures }],
-      [2, { features: decode({ transactions: true }) }],
+      [2, { features: decode({ features: { transactions: 1 } }) }],
     ]);
-    expect(brokersWithout(brokers, 'transactions')).toEqual([]);
-    expect(brokersWithout(brokers, 'truncation_refusal')).toEqual([2]);
+    expect(brokersWithout(brokers, 'job_holds')).toEqual([2]);
   });
 });
