@@ -17,7 +17,6 @@ export const brokerSettings = {
   'group.share.max.session.timeout.ms': '600000',
   'group.share.min.record.lock.duration.ms': '1000',
   'group.share.record.lock.duration.ms': '60000',
-  // Only Naru has this setting. Kafka is always strict.
   'group.share.max.size': String(membersMax),
   'group.share.max.share.sessions': String(sessionsMax),
 } as const;
