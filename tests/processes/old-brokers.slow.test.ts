@@ -43,8 +43,7 @@ test.skipIf(![old, base].every(isInHistory))(
       };
       return nodes.restart('broker', id, settings, 'SIGKILL', commandOf(release));
     };
-    const outputOf = (...ids: number[]): string =>
-      ids.map((id) => readFileSync(join(nodes.folder, `broker-${id}/output.txt`), 'utf8')).join('');
+    const outputOf = (id: number): string => readFileSync(join(nodes.folder, `broker-${id}/output.txt`), 'utf8');
     const connect = (): Client => new Client({ bootstrapServers: `localhost:${port(9092)}`, logger: false });
 
     // Otherwise each node would build the bundle of the release.
@@ -72,7 +71,8 @@ test.skipIf(![old, base].every(isInHistory))(
     await expect.poll(() => outputOf(3), patiently).toContain(`cannot join this cluster; ${step}`);
     await nodes.kill('coordinator', 1);
     await startCoordinator(base);
-    await expect.poll(() => outputOf(1, 2), patiently).toContain('removed a broker of a release before 0.9.0');
+    const logs = (): string => [1, 2].map((id) => readFileSync(join(nodes.folder, `data-${id}/node.log`))).join('');
+    await expect.poll(logs, patiently).toContain('removed a broker of a release before 0.9.0');
     await client.producer().send({ topic: 't', value: 'd' });
     await expect.poll(async () => (await client.admin().describeCluster()).brokers, patiently).toHaveLength(2);
 
