@@ -26,9 +26,9 @@ class Stage {
   }
 
   /** Replication has its default settings. The frequent check for preferred leaders shows whether leadership flaps. */
-  static async start(minIsr: number, settings: Readonly<Record<string, unknown>> = {}, replicas = 3): Promise<Stage> {
+  static async start(minIsr: number, settings: object = {}, replicas = 3, seed = 73): Promise<Stage> {
     const brokerConfig = { 'leader.imbalance.check.interval.seconds': 2, ...settings };
-    const cluster = await SimulatedCluster.start({ seed: 73, coordinators: 1, brokerConfig });
+    const cluster = await SimulatedCluster.start({ seed, coordinators: 1, brokerConfig });
     await cluster.createTopic(topic, partitions.length, replicas, { 'min.insync.replicas': String(minIsr) });
     const stage = new Stage(cluster);
     for (const id of cluster.brokerIds) stage.#watch(id);
@@ -280,13 +280,15 @@ describe('a host that drops large packets hands over its partitions (row 73)', (
     await stage.expectRecovery();
   });
 
-  test('also with two replicas and min.insync.replicas=1', async () => {
-    const stage = await Stage.start(1, {}, 2);
+  test.each([1, 2, 3, 4, 5, 6, 7, 8, 73])('also with two replicas and min.insync.replicas=1, seed %i', async (seed) => {
+    const stage = await Stage.start(1, {}, 2, seed);
     stage.dropLargePackets(1, 'both');
     await stage.run(40_000);
     // A silent replica stays while it is the second copy, until `replica.lag.time.max.ms` has passed.
     expect(stage.takeLongestGapMs()).toBeLessThan(35_000);
+    const settled = stage.states;
     await stage.run(10_000);
+    expect(stage.states, 'nothing flaps').toEqual(settled);
     expect(stage.takeLongestGapMs()).toBeLessThan(1_000);
   });
 });

@@ -456,13 +456,17 @@ function moveLeadership(candidate: Candidate, state: PartitionState, leader: Mem
   return elected(candidate, state, next, remainingIsr(candidate, state, next), 'elected');
 }
 
-/** ELR members are also successors, because the leader may have shrunk the ISR before its fault was reported. */
+/**
+ * ELR members are also successors, because the leader may have shrunk the ISR before its fault was reported. A silent
+ * broker is none: it blames its links on the leader, and `moveLeadership` would return the partition at once.
+ */
 function replaceImpairedLeader(candidate: Candidate, state: PartitionState, leader: Member): Decision | undefined {
   const { health, minIsr } = candidate;
   if (health === undefined) return undefined;
   const eligible = state.isr.length < minIsr ? state.elr : [];
   const successors = [...inReplicaOrder(candidate, state.isr), ...inReplicaOrder(candidate, eligible)]
     .filter((member) => isUsable(candidate, member) && health.available.includes(member.brokerId))
+    .filter(({ brokerId }) => standingOf(candidate.view.image, candidate, brokerId).reason !== 'silent')
     .sort((a, b) => rankOf(candidate, a) - rankOf(candidate, b));
   const next = handOver(health, { leader, isr: remainingIsr(candidate, state, leader) }, successors);
   return next && elected(candidate, state, next.leader, next.isr, 'handed-over');
