@@ -89,15 +89,8 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
 
   'services/broker/src/memory': { packages: ['runtime'] },
-  // Each reader of earlier data is part of the layer that calls it.
-  'services/broker/src/earlier/understated-batches.ts': { packages: ['runtime', 'record'], within: ['log'] },
-  'services/broker/src/earlier/outline.ts': { packages: [], within: ['backup-core'] },
-  'services/broker/src/earlier/understated-objects.ts': {
-    packages: ['runtime', 'record'],
-    within: ['replication/tiering', 'backup-core', 'log'],
-  },
   'services/broker/src/log': {
-    within: ['memory', 'earlier/understated-batches.ts'],
+    within: ['memory'],
     packages: ['runtime', 'record', 'config', 'observability', 'kafka-protocol'],
     node: ['node:crypto'],
   },
@@ -119,12 +112,12 @@ export const layers: Readonly<Record<string, Layer>> = {
   'services/broker/src/replication/core': { packages: ['runtime'], within: ['metadata'] },
   'services/broker/src/replication': {
     packages: ['runtime', 'rpc', 'record', 'config', 'observability', 'kafka-protocol'],
-    within: ['replication/core', 'backup-core', 'log', 'metadata', 'traffic', 'earlier'],
+    within: ['replication/core', 'backup-core', 'log', 'metadata', 'traffic'],
   },
   // crc32 of zlib and the digests of crypto are pure.
   'services/broker/src/backup-core': {
     packages: ['runtime', 'record'],
-    within: ['metadata', 'earlier/outline.ts'],
+    within: ['metadata'],
     node: ['node:crypto', 'node:zlib'],
   },
   'services/broker/src/backup': {
@@ -216,7 +209,6 @@ export const layers: Readonly<Record<string, Layer>> = {
       'log',
       'traffic',
       'security',
-      'earlier/understated-batches.ts',
       'config/data-directories.ts',
       'config/generated/kafka-settings.ts',
       'config/group-bounds.ts',

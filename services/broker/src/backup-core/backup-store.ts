@@ -8,8 +8,8 @@ import {
   type ObjectBody,
   type ObjectStore,
 } from '@naru/runtime';
-import { decodeSlice, outlineOf } from '../earlier/outline.ts';
 import { BackupObjectError, decodeDocument, encodeDocument, hashOf, hashOfChunks, type ObjectId } from './document.ts';
+import { decodeSlice, outlineOf } from './earlier/outline.ts';
 import { type Block, decodeFooter, type Footer } from './footer.ts';
 import {
   entryKey,

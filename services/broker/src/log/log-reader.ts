@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { hasUnderstatedBatches, ScanBudget } from '../earlier/understated-batches.ts';
+import { hasUnderstatedBatches, ScanBudget } from './earlier/understated-batches.ts';
 import type { LeaderEpochs } from './leader-epochs.ts';
 import type { LogBounds } from './log-bounds.ts';
 import type { LogConfig } from './log-config.ts';

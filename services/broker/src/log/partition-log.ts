@@ -1,7 +1,7 @@
 import { batchLayout, readInt32 } from '@naru/record';
 import { assert, type Disk, type DiskError, type Slots, type Timers } from '@naru/runtime';
-import type { ScanBudget } from '../earlier/understated-batches.ts';
 import { currentPath } from './directories/movable-directory.ts';
+import type { ScanBudget } from './earlier/understated-batches.ts';
 import type { FileProofs } from './files/file-proofs.ts';
 import type { ManifestEntry } from './files/log-manifest.ts';
 import { FollowerAppender } from './follower-appender.ts';

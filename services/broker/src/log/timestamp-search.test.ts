@@ -1,7 +1,7 @@
 import { compressions } from '@naru/record';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { ScanBudget } from '../earlier/understated-batches.ts';
+import { ScanBudget } from './earlier/understated-batches.ts';
 import { defaultLogConfig } from './log-config.ts';
 import { applyRetention, LogWorld, smallConfig } from './testing/log-world.ts';
 import { permit } from './testing/permit.ts';

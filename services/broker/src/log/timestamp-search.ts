@@ -1,6 +1,6 @@
 import { DecodeBudget, readBatchHeader } from '@naru/record';
 import { releaseAll } from '@naru/runtime';
-import { type ScanBudget, UnderstatedSearch } from '../earlier/understated-batches.ts';
+import { type ScanBudget, UnderstatedSearch } from './earlier/understated-batches.ts';
 import type { LogConfig } from './log-config.ts';
 import { StorageError } from './log-errors.ts';
 import type { LogReader, LogReaderParts } from './log-reader.ts';

@@ -1,7 +1,7 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
 import type { TurnScheduler } from '@naru/runtime';
-import { ScanBudget } from '../earlier/understated-batches.ts';
+import { ScanBudget } from '../log/earlier/understated-batches.ts';
 import { StorageError } from '../log/log-errors.ts';
 import { codeOf } from '../replication/error-codes.ts';
 import type { LeaderConfirmation } from '../replication/leader-confirmation.ts';

@@ -1,4 +1,4 @@
-import { hasUnderstatedBatches, ScanBudget } from '../../earlier/understated-batches.ts';
+import { hasUnderstatedBatches, ScanBudget } from '../earlier/understated-batches.ts';
 import { isCompacted } from '../log-config.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import type { Segment } from '../segment/segment.ts';

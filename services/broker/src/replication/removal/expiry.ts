@@ -1,6 +1,5 @@
 import { peerMethods, type replication, type shareState } from '@naru/rpc';
 import type { Manifest } from '../../backup-core/manifest.ts';
-import { hiddenAgeCheck } from '../../earlier/understated-objects.ts';
 import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
 import { budgetOf } from '../../log/directories/space-budget.ts';
 import type { LogConfig } from '../../log/log-config.ts';
@@ -13,6 +12,7 @@ import { topicById } from '../../metadata/metadata-image.ts';
 import { recordClockError, recordTimelyArrival } from '../../metadata/partition-change.ts';
 import { type ClockError, minIsrFor, type PartitionState } from '../../metadata/partition-state.ts';
 import { agreedTerms, type CleanupTerms, skewMsMax } from '../core/cleanup-terms.ts';
+import { hiddenAgeCheck } from '../earlier/understated-objects.ts';
 import { unlessUnreachable } from '../tiering/saved-logs.ts';
 import { expiredRemoteEnd, lossyEpochOf } from '../tiering/tiering-rules.ts';
 import { termsOf, witnessTimeoutMs } from './cleanup-witnesses.ts';

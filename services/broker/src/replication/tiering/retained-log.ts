@@ -1,6 +1,6 @@
 import type { Manifest } from '../../backup-core/manifest.ts';
 import { between, holding, unpack } from '../../backup-core/pages.ts';
-import type { ScanBudget } from '../../earlier/understated-batches.ts';
+import type { ScanBudget } from '../../log/earlier/understated-batches.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { EpochEndOffset, FetchedBatches, TimestampOffset } from '../../log/log-types.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';

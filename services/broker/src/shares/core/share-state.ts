@@ -97,7 +97,7 @@ export class ShareState {
   constructor({ head, slots, deadJobs }: StoredState, rules: ShareRules, counters: ShareCounters, now: Now) {
     const { discarded = 0, evicted = 0, lost = 0, deadLetterTopic = '' } = head;
     this.deadJobs = new DeadJobs(deadJobs.pages);
-    // Stored pages can disagree with their head and slots: see `earlier/README.md`.
+    // Stored pages can disagree with their head and slots: see docs/internals/stored-formats.md.
     this.deadJobs.rewind(head.nextOffset);
     const dead = Math.max(head.dead, this.deadJobs.retryableCount);
     this.lastBatchEpoch = head.lastBatchEpoch;

@@ -1,12 +1,12 @@
 import { type BatchView, batchesOf, DecodeBudget, decodedBatchBytesMax, understatesTimestamp } from '@naru/record';
 import type { Clock } from '@naru/runtime';
-import type { Block } from '../backup-core/footer.ts';
-import { type DataObject, type Entry, isPage, type Manifest } from '../backup-core/manifest.ts';
-import { between, holding, objectsOf, unpack } from '../backup-core/pages.ts';
-import type { TimestampOffset } from '../log/log-types.ts';
-import { decodeMaxTimestamp, findInBatches } from '../log/segment/segment-reader.ts';
-import { type SavedLogs, unlessUnreachable } from '../replication/tiering/saved-logs.ts';
-import { type RemoteRecords, savedEpochOf } from '../replication/tiering/tiering-rules.ts';
+import type { Block } from '../../backup-core/footer.ts';
+import { type DataObject, type Entry, isPage, type Manifest } from '../../backup-core/manifest.ts';
+import { between, holding, objectsOf, unpack } from '../../backup-core/pages.ts';
+import type { TimestampOffset } from '../../log/log-types.ts';
+import { decodeMaxTimestamp, findInBatches } from '../../log/segment/segment-reader.ts';
+import { type SavedLogs, unlessUnreachable } from '../tiering/saved-logs.ts';
+import { type RemoteRecords, savedEpochOf } from '../tiering/tiering-rules.ts';
 
 /** How far a record is expected to be ahead of the time at which it was saved. */
 const aheadMsMax = 60_000;

@@ -1,6 +1,6 @@
 // A manifest of format 1 lists all its objects. Its readers treat ranges of its bytes as pages, and keep only those.
-import { hashOf, type ObjectId } from '../backup-core/document.ts';
-import { decodePage, isPage, type Manifest, type Page, type PageContent, totalsOf } from '../backup-core/manifest.ts';
+import { hashOf, type ObjectId } from '../document.ts';
+import { decodePage, isPage, type Manifest, type Page, type PageContent, totalsOf } from '../manifest.ts';
 
 const sliceEntriesMin = 64;
 const slicesMax = 128;

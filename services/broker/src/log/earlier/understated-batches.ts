@@ -5,13 +5,13 @@
  */
 import { batchesOf, batchHeaderBytes, DecodeBudget, understatesTimestamp } from '@naru/record';
 import { releaseAll } from '@naru/runtime';
-import type { LogBounds } from '../log/log-bounds.ts';
-import type { DamagedBatch, TimestampOffset } from '../log/log-types.ts';
-import { scanBatches } from '../log/segment/batch-scan.ts';
-import type { Segment } from '../log/segment/segment.ts';
-import { decodeMaxTimestamp, findTimestamp, readBatches, type TimestampTarget } from '../log/segment/segment-reader.ts';
-import { headerIn } from '../log/segment/stored-header.ts';
-import { TimeIndex } from '../log/segment/time-index.ts';
+import type { LogBounds } from '../log-bounds.ts';
+import type { DamagedBatch, TimestampOffset } from '../log-types.ts';
+import { scanBatches } from '../segment/batch-scan.ts';
+import type { Segment } from '../segment/segment.ts';
+import { decodeMaxTimestamp, findTimestamp, readBatches, type TimestampTarget } from '../segment/segment-reader.ts';
+import { headerIn } from '../segment/stored-header.ts';
+import { TimeIndex } from '../segment/time-index.ts';
 
 /** The default of `request.max.scanned.bytes`. */
 const scannedBytesMax = 64 * 1024 * 1024;
