@@ -129,26 +129,22 @@ describe('after a transient failure', () => {
   it.each([
     ['has emptied its buffer', 1, 1],
     ['has emptied its buffer', 9, 1],
-    ['keeps its buffer', 3, 1],
-    ['keeps its buffer', 9, 1],
+    ['keeps its buffer', 3, 2],
+    ['keeps its buffer', 9, 2],
     ['declares that it keeps its buffer', 9, 1],
     ['declares that it keeps its buffer, and fails once after each start', 0, 1],
-    ['stays broken until its next start', 5, 1],
   ])('of flush, a sink that %s loses nothing in %i failures', async (habit, failures, copies) => {
     const written: unknown[] = [];
     let left = failures;
     const start = (): SinkTask => {
       const buffer: unknown[] = [];
-      let isBroken = false;
       if (failures === 0) left = 1;
       return {
         ...(habit.startsWith('declares') && { keepsRecords: true }),
         put: (records) => void buffer.push(...valuesOf(records)),
         flush() {
           const taken = habit === 'has emptied its buffer' ? buffer.splice(0) : buffer;
-          const fails = (taken.length > 0 && left-- > 0) || isBroken;
-          isBroken = fails && habit.startsWith('stays broken');
-          if (fails) throw new RetriableError('busy');
+          if (taken.length > 0 && left-- > 0) throw new RetriableError('busy');
           written.push(...taken.splice(0));
         },
       };
@@ -213,24 +209,8 @@ describe('after a transient failure', () => {
     };
     const { sim, task, offsets } = await simulateSink(10, start);
     await sim.runFor(130_000);
-    expect([written, await offsets(), task.status()]).toEqual([numbers(10), [10], { state: 'RUNNING' }]);
-  });
-
-  it('of the first write of every start, nothing is committed, and the status names keepsRecords', async () => {
-    const start = (): SinkTask => {
-      let [size, writes] = [0, 0];
-      return {
-        put(records) {
-          size += records.length;
-        },
-        flush() {
-          if (size > 0 && writes++ === 0) throw new RetriableError('busy');
-        },
-      };
-    };
-    const { sim, task, offsets } = await simulateSink(10, start);
-    await sim.runFor(110_000);
-    expect([await offsets(), task.status()?.trace]).toEqual([[], expect.stringMatching(/busy; .*keepsRecords: true/)]);
+    expect(written).toEqual([...numbers(10), ...numbers(10)]);
+    expect([await offsets(), task.status()]).toEqual([[10], { state: 'RUNNING' }]);
   });
 
   it.each(['put', 'idle'])('of %s, a sink that has emptied its buffer loses nothing', async (method) => {
@@ -257,6 +237,149 @@ describe('after a transient failure', () => {
     const { sim, task, offsets } = await simulateSink(200, start);
     await sim.runFor(70_000);
     expect([written, await offsets(), task.status()]).toEqual([numbers(200), [200], { state: 'RUNNING' }]);
+  });
+});
+
+describe('a sink that buffers', () => {
+  const traits = {
+    buffer: ['keeps', 'drops'],
+    /** Whose records it skips as known. */
+    skips: ['no start', 'this start', 'any start'],
+    method: ['put', 'idle', 'flush'],
+    fault: ['once', 'in an outage', 'first after each start', 'until its next start'],
+  } as const;
+  type Kind = { [Trait in keyof typeof traits]: (typeof traits)[Trait][number] };
+  const kinds = Object.entries(traits)
+    .reduce<object[]>((all, [name, values]) => all.flatMap((one) => values.map((v) => ({ ...one, [name]: v }))), [{}])
+    .map((kind) => kind as Kind);
+  const all = numbers(12);
+
+  async function simulateKind(kind: Kind) {
+    const target = { written: [] as unknown[], starts: 0, isDown: kind.fault === 'in an outage', onFlush() {} };
+    const seenByAny = new Set<unknown>();
+    const start = ({ requestCommit }: SinkContext<unknown>): SinkTask => {
+      const [buffer, seen] = [[] as unknown[], kind.skips === 'any start' ? seenByAny : new Set<unknown>()];
+      const isFirstStart = target.starts++ === 0;
+      const isBroken = (): boolean => kind.fault === 'until its next start' && isFirstStart && writes > 0;
+      let writes = 0;
+      const write = (): void => {
+        if (buffer.length === 0 && !isBroken()) return;
+        const taken = kind.buffer === 'drops' ? buffer.splice(0) : buffer;
+        const isFirstWrite = writes++ === 0;
+        const failsFirst = kind.fault === 'first after each start' || (kind.fault === 'once' && isFirstStart);
+        if (target.isDown || isBroken() || (isFirstWrite && failsFirst)) throw new RetriableError('busy');
+        target.written.push(...taken.splice(0));
+      };
+      return {
+        recordsPerPut: 4,
+        put(records) {
+          for (const value of valuesOf(records)) {
+            if (kind.skips === 'no start' || !seen.has(value)) buffer.push(value);
+            seen.add(value);
+            // The buffer is full in the middle of the second call.
+            if (kind.method === 'put' && buffer.length === 6) write();
+          }
+        },
+        idle() {
+          if (kind.method === 'idle') write();
+          requestCommit();
+        },
+        flush: () => target.onFlush() ?? write(),
+      };
+    };
+    const run = await simulateSink(all.length, start, { 'errors.retry.delay.max.ms': '5000' });
+    return { ...run, target };
+  }
+
+  /** The trace of the sinks that cannot be told from one that would lose records if the worker went on. */
+  function remedyOf({ fault, skips }: Kind): RegExp | undefined {
+    if (fault === 'until its next start') return /busy; .*must not throw a RetriableError/;
+    return fault === 'first after each start' && skips !== 'any start' ? /busy; .*keepsRecords: true/ : undefined;
+  }
+
+  // A sink that drops a record and refuses it ever after has lost it, whatever the worker does.
+  const possible = kinds.filter(({ buffer, skips }) => buffer === 'keeps' || skips !== 'any start');
+
+  it.each(possible)('$buffer its buffer, skips records of $skips, and fails in $method $fault', async (kind) => {
+    const { sim, task, target, offsets } = await simulateKind(kind);
+    await sim.runFor(target.isDown ? 60_000 : 10_000);
+    if (target.isDown) expect(await offsets()).toEqual([]);
+    target.isDown = false;
+    await sim.runFor(15_000);
+    const remedy = remedyOf(kind);
+    if (remedy) expect([await offsets(), task.status()?.trace]).toEqual([[], expect.stringMatching(remedy)]);
+    else {
+      expect([...new Set(target.written)]).toEqual(all);
+      expect([await offsets(), task.status()]).toEqual([[all.length], { state: 'RUNNING' }]);
+    }
+    const copies = kind.skips === 'any start' || remedy ? 1 : 2;
+    for (const value of all) expect(target.written.filter((one) => one === value).length).toBeLessThanOrEqual(copies);
+  });
+
+  describe('and is flushed again during an outage', () => {
+    async function simulateOutage(buffer: Kind['buffer']) {
+      const skips = buffer === 'keeps' ? 'any start' : 'this start';
+      const run = await simulateKind({ buffer, skips, method: 'idle', fault: 'in an outage' });
+      run.target.onFlush = () => {
+        if (run.target.isDown) throw new RetriableError('down');
+      };
+      await run.sim.runFor(20_000);
+      expect([run.target.starts, run.task.status()?.trace]).toEqual([1, expect.stringContaining('down; flush is')]);
+      return run;
+    }
+
+    it.each([
+      ['keeps', 'has ended', all],
+      ['keeps', 'lasts', []],
+      ['drops', 'has ended', []],
+    ] as const)('stops without a commit if it %s its buffer and the outage %s', async (buffer, outage, written) => {
+      const { sim, task, target, offsets } = await simulateOutage(buffer);
+      target.isDown = outage === 'lasts';
+      await sim.complete(task.stop());
+      expect([target.written, await offsets(), target.starts]).toEqual([written, [], 1]);
+    });
+
+    it.each(traits.buffer)('loses nothing in a rebalance if it %s its buffer', async (buffer) => {
+      const { sim, client, task, target, offsets } = await simulateOutage(buffer);
+      const other = client.consumer({ 'group.id': 'connect-c', 'client.id': 'a', 'enable.auto.commit': false });
+      other.subscribe(['t']);
+      for (let polls = 0; polls < 30 && other.assignment().length === 0; polls++) await sim.complete(other.poll(1_000));
+      expect(other.assignment()).toHaveLength(1);
+      await sim.complete(other.close());
+      await sim.runFor(10_000);
+      target.isDown = false;
+      await sim.runFor(20_000);
+      expect([target.written, await offsets(), task.status()]).toEqual([all, [all.length], { state: 'RUNNING' }]);
+    });
+
+    it('is not flushed while it is paused', async () => {
+      const { sim, task, target, offsets } = await simulateOutage('keeps');
+      task.setPaused(true);
+      target.isDown = false;
+      await sim.runFor(20_000);
+      expect(target.written).toEqual([]);
+      task.setPaused(false);
+      await sim.runFor(20_000);
+      expect([target.written, await offsets()]).toEqual([all, [all.length]]);
+    });
+
+    it('restarts after an error that is not retriable', async () => {
+      const { sim, target, offsets } = await simulateOutage('drops');
+      target.isDown = false;
+      target.onFlush = () => {
+        if (target.starts === 1) throw new Error('broken');
+      };
+      await sim.runFor(20_000);
+      expect([target.written, await offsets()]).toEqual([all, [all.length]]);
+    });
+
+    it('stops although that flush hangs', async () => {
+      const { sim, task, target, offsets } = await simulateOutage('keeps');
+      target.onFlush = () => new Promise(() => {});
+      await sim.runFor(20_000);
+      await sim.complete(task.stop());
+      expect([await offsets(), target.starts]).toEqual([[], 1]);
+    });
   });
 });
 

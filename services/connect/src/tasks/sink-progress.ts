@@ -8,6 +8,8 @@ export class SinkProgress {
   /** The end of the last `put` of each partition. */
   readonly ends = new Map<string, TopicOffset>();
   readonly #consumer: Consumer;
+  /** How far the sinks that have failed since the last advance had received each partition. */
+  readonly #failedEnds = new Map<string, bigint>();
   /** The last result of `waiting`. */
   #places = new Set<string>();
 
@@ -25,6 +27,17 @@ export class SinkProgress {
   /** Whether any polled record is unfinished. */
   get hasUnfinished(): boolean {
     return this.finished().some((one) => one.offset < this.#consumer.progressOf(one)!.next.offset);
+  }
+
+  /** Returns whether the sink that has failed has accepted records that none of its failed predecessors had. */
+  noteFailure(): boolean {
+    const further = [...this.ends].filter(([key, end]) => end.offset > (this.#failedEnds.get(key) ?? -1n));
+    for (const [key, end] of further) this.#failedEnds.set(key, end.offset);
+    return further.length > 0;
+  }
+
+  forgetFailures(): void {
+    this.#failedEnds.clear();
   }
 
   /** Returns how far the assigned partitions are finished. Those without a position do not delay the others. */

@@ -58,6 +58,8 @@ class SinkRun {
   #keyed: KeyedDelivery | undefined;
   /** The error of a call that may have dropped buffered records. Nothing is committed until they arrive again. */
   #doubt: unknown;
+  /** Whether the sink in doubt may hold the only copy of records that its replacement would skip as known. */
+  #mustDrain = false;
   /** The number of such failures since the sink has last advanced or caught up. */
   #failures = 0;
   /** Until then, each `put` is flushed. A sink whose `put` often fails would otherwise repeat a whole interval. */
@@ -157,7 +159,7 @@ class SinkRun {
         if (starts.length > 0) await this.#retrying(() => this.#keyed?.claim(starts) ?? this.#commitOffsets(starts));
         if (lifetime.isClosing) return;
         if (this.#doubt) {
-          await this.#redeliver();
+          await (this.#mustDrain ? this.#drainPatiently() : this.#redeliver());
           continue;
         }
         const isIdle = reader.batch.length === 0;
@@ -194,6 +196,8 @@ class SinkRun {
     } catch (error) {
       if (this.#task.flush === undefined || this.#task.keepsRecords || !this.#progress.hasUnconfirmed) throw error;
       this.#doubt = error;
+      // A failed `put` may have buffered some of its records.
+      this.#mustDrain = this.#progress.noteFailure() || method === 'put';
       if (method !== 'flush') this.#carefulUntilMs = this.#nowMs() + this.#commitIntervalMs;
       throw error;
     }
@@ -386,6 +390,25 @@ class SinkRun {
     }
   }
 
+  /** Lets a sink in doubt write what it has kept. That confirms nothing, because it may have kept nothing. */
+  async #drain(): Promise<void> {
+    if (!this.#mustDrain || this.#scope.control.hasFailed) return;
+    await this.#resultOf(this.#task.flush?.(), 'flush');
+    this.#mustDrain = false;
+  }
+
+  /** Has no limit, because a sink that never recovers cannot be told from one whose target is still down. */
+  async #drainPatiently(): Promise<void> {
+    const fix = 'flush is repeated; if only a new start can help, the sink must not throw a RetriableError';
+    for (let [attempt, cause] = [0, this.#doubt]; this.#mustDrain; attempt++) {
+      await this.#tolerance.backOff(new RetriableError(`${messageOf(cause)}; ${fix}`, { cause }), attempt);
+      await this.#drain().catch((error) => {
+        if (!isRetriable(error)) throw error;
+        cause = error;
+      });
+    }
+  }
+
   /**
    * It is unknown whether the sink still has the records of a failed call, and whether it would skip them as known.
    * Only a new sink can therefore confirm them. It starts before the wait, in which it can connect.
@@ -447,6 +470,7 @@ class SinkRun {
     const offsets = await this.#uncommitted();
     if (mustFlush && this.#failures > 0 && (this.#wasIdle || offsets.length > 0)) {
       this.#failures = 0;
+      this.#progress.forgetFailures();
       host.onEvent('delivered');
     }
     host.onWaiting(this.#progress.waiting(this.#wasIdle), plan.sink['standstill.hold.timeout.ms']);
@@ -492,7 +516,7 @@ class SinkRun {
     if (partitions.length === 0) return;
     this.#reader.onRevoked();
     try {
-      if (mayCommit && !this.#doubt) await this.#commit();
+      if (mayCommit) await (this.#doubt ? this.#drain() : this.#commit());
     } catch (err) {
       if (!isRetriable(err)) throw err;
       this.#scope.log.warn({ err }, 'the sink could not flush; the records since the last commit will be read again');

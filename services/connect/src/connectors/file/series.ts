@@ -17,8 +17,8 @@ const quietMs = 5_000;
 /**
  * Decides whether the numbered files beside a log continue it. A file that was begun after the last line of the one
  * before it does so if two of three signs agree: it was begun at once, its lines are similar, and several full files
- * have similar sizes. A single sign leaves a doubt, which the status shows. It stops the task if the files go on to
- * behave like a series while the log stands still.
+ * have similar sizes. If only one sign is present, the file is not read, and the status reports a possible gap. The
+ * task fails if the log stays unchanged while a second numbered file shows a sign, or while the first keeps growing.
  */
 export class Series {
   /** Whether the directory must be listed even though the followed file does not change. */
