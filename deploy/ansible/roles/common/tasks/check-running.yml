@@ -6,8 +6,8 @@
     that: outdated | length == 0
     fail_msg: >-
       A release before 0.9.0 runs on {{ outdated | join(', ') }}, so nothing was changed. First upgrade to 0.9.1 with
-      the playbooks in its archive. Or stop the whole cluster with sudo systemctl stop 'naru-*' on every host, and
-      repeat this playbook.
+      the playbooks in its archive. Or stop the whole cluster: run sudo systemctl stop 'naru-broker@*' on every host,
+      and then sudo systemctl stop naru-coordinator. Then run site.yml.
     quiet: true
   vars:
     outdated: >-
