@@ -9,6 +9,7 @@ export const descriptions: Descriptions = {
   'kubernetes-accepted': 'The API server accepts the components, and each overlay over that of every release',
   'kubernetes-lifecycle':
     'An upgrade from 0.9.1, a lost machine, full volumes, a renewal, and a copy through an export',
+  'kubernetes-upgrade-stopped': 'The upgrade from 0.8.0 with a stop of the whole cluster',
   'kubernetes-rollout': 'Rollouts with a wrong setting, an interruption, a new volume, and kubectl apply',
   'kubernetes-damage':
     "A rollout stops at the first node on a wrong directory, also with a user's defaults for kubectl",
@@ -36,5 +37,6 @@ export const descriptions: Descriptions = {
   replacement:
     'Each host is powered off and replaced under load, with interruptions and a second fault. Not with --short',
   upgrade: 'The upgrade of a secured cluster that the playbooks of 0.9.1 have installed. Not with --short',
+  'upgrade-stopped': 'The upgrade from 0.8.0, which is refused until the whole cluster is stopped. Not with --short',
   'to-tls': 'A plaintext cluster, and its migration to TLS and authentication under load. Not with --short',
 };

@@ -108,7 +108,7 @@ async function configure(account: Account, site: Site): Promise<void> {
     aws_system: 'debian',
     aws_coordinators: 1,
     replication_factor: 1,
-    naru_releases: (await buildReleases(false)).folder,
+    naru_releases: (await buildReleases()).folder,
     alert_webhook_url: `http://${controlAddress}/alerts`,
     ...mirrorVariables,
   });

@@ -56,7 +56,7 @@ async function checkImage(results: Results, files: readonly ComposeFile[]): Prom
   } catch (error) {
     throw new Unavailable(`there is no base image: ${(error as Error).message}`);
   }
-  const release = await buildReleases(false);
+  const release = await buildReleases();
   const { folder, version } = release;
   const argv = [`--build-arg=BASE=${base}`, `--build-arg=VERSION=${version}`, `--tag=${image}`];
   const built = await engine.build([...argv, '--file', join(root, 'deploy/container/Containerfile'), folder]);

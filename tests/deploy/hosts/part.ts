@@ -1,3 +1,4 @@
+import type { Release } from '../../compatibility/releases.ts';
 import { type Age, type Ansible, installAnsible } from '../ansible/versions.ts';
 import { editCluster, editServices } from '../edits/scenarios.ts';
 import type { Part, Results } from '../part.ts';
@@ -8,9 +9,9 @@ import { hostTools, openSite } from './host.ts';
 import { debianImage } from './image.ts';
 import { checkMistakes } from './mistakes.ts';
 import { Playbooks } from './playbooks.ts';
-import { buildReleases, earlier, type Releases } from './releases.ts';
+import { buildReleases, earlier, outdated, type Releases } from './releases.ts';
 import { hostCount, Replacements } from './replacement.ts';
-import { deploy, migrateToTls, upgrade } from './scenarios.ts';
+import { deploy, migrateToTls, upgrade, upgradeStopped } from './scenarios.ts';
 import { checkMachine, World } from './world.ts';
 
 const wholeScenarios = {
@@ -49,8 +50,16 @@ export const parts: readonly Part[] = (['oldest', 'newest'] as const).flatMap((a
       name: `upgrade${suffix}`,
       async run(results, form) {
         if (form === 'short') return;
-        const options = { version: earlier.version };
+        const options = { first: earlier };
         await inFreshHosts(results, age, (cluster, releases) => upgrade(cluster, releases, results), options);
+      },
+    },
+    {
+      name: `upgrade-stopped${suffix}`,
+      async run(results, form) {
+        if (form === 'short') return;
+        const options = { first: outdated };
+        await inFreshHosts(results, age, (cluster, releases) => upgradeStopped(cluster, releases, results), options);
       },
     },
   ];
@@ -58,7 +67,7 @@ export const parts: readonly Part[] = (['oldest', 'newest'] as const).flatMap((a
 
 export interface HostOptions {
   /** The release that the cluster runs first. The default is the version in the manual's inventory. */
-  readonly version?: string;
+  readonly first?: Release;
   /** The number of names that resolve. The cluster has the first three, and a scenario can start further hosts. */
   readonly size?: number;
 }
@@ -67,7 +76,7 @@ export async function inFreshHosts(
   results: Results,
   age: Age,
   scenario: (cluster: Cluster, releases: Releases) => Promise<void>,
-  { version, size = 3 }: HostOptions = {},
+  { first, size = 3 }: HostOptions = {},
 ): Promise<void> {
   let image: string;
   let ansible: Ansible;
@@ -81,15 +90,15 @@ export async function inFreshHosts(
   }
   results.say(`using ansible-core ${ansible.version}`);
   results.say('building the release');
-  const releases = await buildReleases(version === earlier.version);
+  const releases = await buildReleases(first);
   if (releases.earlierUnavailable !== undefined) {
-    results.skip('rolling upgrade', releases.earlierUnavailable);
+    results.skip('upgrade', releases.earlierUnavailable);
     return;
   }
   const world = await World.open();
   try {
     const site = await openSite(world, image, size);
-    const release = { naru_releases: releases.folder, ...(version === undefined ? {} : { naru_version: version }) };
+    const release = { naru_releases: releases.folder, ...(first && { naru_version: first.version }) };
     await scenario(new Cluster(site, new Playbooks(site, ansible), release, results), releases);
   } finally {
     await world.close();

@@ -8,9 +8,10 @@ import type { Access, Cluster } from './cluster.ts';
 import { checkDryRuns } from './dry-run.ts';
 import type { Host } from './host.ts';
 import { Load } from './load.ts';
-import { type Releases, unpackEarlierPlaybooks } from './releases.ts';
+import { earlier, outdated, type Releases, unpackRelease } from './releases.ts';
 import { checkBackupAndRestore } from './restore.ts';
 import { deployServices } from './services.ts';
+import { storeRecords } from './stored.ts';
 import { checkSecurityFolder, monitorWithExistingTools } from './surroundings.ts';
 
 /** Longer than the sessions of brokers and coordinators, so that all leaders move. */
@@ -43,15 +44,46 @@ export async function deploy(cluster: Cluster, form: Form, results: Results): Pr
 /** Sets up a cluster with the playbooks of the earlier release, and upgrades it with those of the current one. */
 export async function upgrade(cluster: Cluster, releases: Releases, results: Results): Promise<void> {
   const { version } = releases;
-  cluster.usePlaybooks(await unpackEarlierPlaybooks(releases));
+  cluster.usePlaybooks(join(await unpackRelease(releases, earlier), 'deploy/ansible'));
   await setUp(cluster, ['site'], results);
   cluster.usePlaybooks(playbookFolder);
   await underLoad(cluster, results, () => cluster.upgrade(version));
+  await expectRelease(cluster, version, results);
+  await cluster.expectNoChange();
+}
+
+/** Follows the manual's steps for a release that allows no rolling upgrade. */
+export async function upgradeStopped(cluster: Cluster, releases: Releases, results: Results): Promise<void> {
+  const folder = await unpackRelease(releases, outdated);
+  cluster.usePlaybooks(join(folder, 'deploy/ansible'));
+  await setUp(cluster, ['site'], results);
+  const { world } = cluster.site;
+  const tools = { must: world.must.bind(world), connection: cluster.connection('secure') };
+  const checkRecords = await storeRecords({ ...tools, bin: join(folder, 'bin') });
+
+  cluster.usePlaybooks(playbookFolder);
+  cluster.edit((inventory) => withVariables(inventory, { naru_version: releases.version }));
+  const { isGood, changed, output, reason } = await cluster.refuse('site', (inventory) => inventory);
+  const isRefused = !isGood && changed === 0 && output.includes('A release before 0.9.0 runs on');
+  results.check(
+    'site.yml refuses the running cluster, and changes nothing',
+    isRefused,
+    `${changed} changes: ${reason}`,
+  );
+
+  for (const units of ["'naru-broker@*'", 'naru-coordinator'])
+    for (const host of cluster.hosts) await host.must(`systemctl stop ${units}`);
+  await cluster.play('site');
+  await expectRelease(cluster, releases.version, results);
+  await checkRecords({ ...tools, bin: join(playbookFolder, '../../bin') }, results);
+  await cluster.expectAllInSync();
+}
+
+async function expectRelease(cluster: Cluster, version: string, results: Results): Promise<void> {
   for (const host of cluster.hosts) {
     const { stdout } = await host.ssh('readlink /usr/local/naru');
     results.check(`${host.name} runs ${version}`, stdout.trim().endsWith(`naru-${version}`), stdout);
   }
-  await cluster.expectNoChange();
 }
 
 /**

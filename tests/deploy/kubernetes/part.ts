@@ -21,6 +21,7 @@ import { secrets } from './scenarios/secrets.ts';
 import { services } from './scenarios/services.ts';
 import { sharing } from './scenarios/sharing.ts';
 import { toTls } from './scenarios/to-tls.ts';
+import { upgradeStopped } from './scenarios/upgrade-stopped.ts';
 import { schemaProblems } from './schemas.ts';
 
 /** These parts run on a real Kubernetes. The last one needs a cluster with IPv6. */
@@ -28,6 +29,7 @@ export const scenarioParts: readonly Part[] = [
   install,
   accepted,
   lifecycle,
+  upgradeStopped,
   rollout,
   damage,
   scaling,

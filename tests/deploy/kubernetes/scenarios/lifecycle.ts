@@ -1,14 +1,15 @@
 import { base } from '../../../compatibility/releases.ts';
 import { control } from '../cluster/cluster.ts';
-import { currentImage, releasedArchive, unpacked } from '../cluster/images.ts';
 import { asAdmin } from '../harness/client-pod.ts';
-import { allNodes, brokers, coordinators } from '../harness/pod-history.ts';
+import { brokers, coordinators } from '../harness/pod-history.ts';
 import type { Scenario } from '../harness/scenario.ts';
 import type { Site } from '../harness/site.ts';
 import { blockOf } from '../harness/steps.ts';
 import {
+  checkImages,
   checkOrders,
   expendableMachine,
+  installRelease,
   renewElsewhere,
   rollOutBehindDrain,
   uninstall,
@@ -21,7 +22,7 @@ export const lifecycle: Scenario = {
   needsOwnNodes: 'crashes a machine and limits the size of volumes',
   volumeSize: '128m',
   async run(site) {
-    await installEarlierRelease(site);
+    await installRelease(site, base);
     await site.underLoad('an upgrade, a lost machine, full volumes and a renewal', async () => {
       await upgrade(site);
       await writeOrders(site);
@@ -34,23 +35,13 @@ export const lifecycle: Scenario = {
   },
 };
 
-async function installEarlierRelease(site: Site): Promise<void> {
-  await site.cluster.load(await releasedArchive(base));
-  site.operator.useCheckout(unpacked(base));
-  await site.install();
-}
-
 /** The operator's files stay as they are. */
 async function upgrade(site: Site): Promise<void> {
   const { operator } = site;
   operator.useCheckout();
   await operator.follow('createSecrets');
   await rollOutBehindDrain(site);
-  const images = await operator.kubectl(`get pods ${allNodes.join(' ')} -o 'jsonpath={..spec..image}'`);
-  site.checkNone(
-    'all pods have the new image',
-    images.split(' ').filter((image) => image !== currentImage),
-  );
+  await checkImages(site);
 }
 
 async function loseMachine(site: Site): Promise<void> {

@@ -3,11 +3,28 @@ import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parse, stringify } from 'yaml';
+import type { Release } from '../../../compatibility/releases.ts';
+import { currentImage, releasedArchive, unpacked } from '../cluster/images.ts';
 import { asShop } from '../harness/client-pod.ts';
 import { kustomizationFile, namespace, Operator } from '../harness/operator.ts';
 import { allNodes, brokers } from '../harness/pod-history.ts';
 import type { Site } from '../harness/site.ts';
 import { blockOf } from '../harness/steps.ts';
+
+/** Installs an earlier release with its own image, manifests and commands. */
+export async function installRelease(site: Site, release: Release): Promise<void> {
+  await site.cluster.load(await releasedArchive(release));
+  site.operator.useCheckout(unpacked(release));
+  await site.install();
+}
+
+export async function checkImages(site: Site): Promise<void> {
+  const images = await site.operator.kubectl(`get pods ${allNodes.join(' ')} -o 'jsonpath={..spec..image}'`);
+  site.checkNone(
+    'all pods have the new image',
+    images.split(' ').filter((image) => image !== currentImage),
+  );
+}
 
 /** The rollout of the manual, with a time limit that lets a test see it give up. */
 export function impatientRollout(): string {
