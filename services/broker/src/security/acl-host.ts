@@ -21,8 +21,8 @@ function twoBytes(hexadecimal: string): number[] {
 
 /** A range of addresses in CIDR notation (KIP-1276). An IPv4 range contains no IPv6 address, and vice versa. */
 export interface AddressRange {
-  readonly family: SocketAddress['family'];
-  readonly subnet: BlockList;
+  readonly address: SocketAddress;
+  readonly prefixLength: number;
 }
 
 /** Parses a range such as `10.0.0.0/8` or `2001:db8::/32`. As in Kafka, the bits after the prefix are ignored. */
@@ -32,17 +32,35 @@ export function parseRange(text: string): AddressRange | undefined {
   const isIpv6 = address?.family === 'ipv6';
   // The prefix length of an IPv4-mapped address such as `::ffff:10.0.0.0/8` would be ambiguous.
   if (address === undefined || host.includes(':') !== isIpv6 || Number(length) > (isIpv6 ? 128 : 32)) return undefined;
-  const subnet = new BlockList();
-  subnet.addSubnet(address, Number(length));
-  return { family: address.family, subnet };
+  return { address, prefixLength: Number(length) };
 }
 
-export function parseAddress(text: string): SocketAddress | undefined {
+function parseAddress(text: string): SocketAddress | undefined {
   // A link-local address carries the name of its interface.
   const address = canonicalHost(text.split('%', 1)[0] ?? '');
   return address === undefined ? undefined : new SocketAddress({ address, family: isIPv4(address) ? 'ipv4' : 'ipv6' });
 }
 
-export function isInRange(address: SocketAddress, { family, subnet }: AddressRange): boolean {
-  return address.family === family && subnet.check(address);
+/** Parsing takes several times as long as a check, and clients send many requests. */
+const parsedHosts = new Map<string, SocketAddress | undefined>();
+const parsedHostsMax = 10_000;
+
+export class RangeSet {
+  /** One list would match an IPv4 address with the IPv6 ranges that contain its mapped form. */
+  readonly #subnets: Partial<Record<SocketAddress['family'], BlockList>> = {};
+
+  add({ address, prefixLength }: AddressRange): void {
+    const subnets = this.#subnets[address.family] ?? new BlockList();
+    subnets.addSubnet(address, prefixLength);
+    this.#subnets[address.family] = subnets;
+  }
+
+  has(host: string): boolean {
+    if (!parsedHosts.has(host)) {
+      if (parsedHosts.size >= parsedHostsMax) parsedHosts.clear();
+      parsedHosts.set(host, parseAddress(host));
+    }
+    const address = parsedHosts.get(host);
+    return address !== undefined && this.#subnets[address.family]?.check(address) === true;
+  }
 }

@@ -1,5 +1,5 @@
 import { type AclEntry, type Operation, operations } from '../metadata/acl.ts';
-import { type AddressRange, canonicalHost, isInRange, parseAddress, parseRange } from './acl-host.ts';
+import { canonicalHost, parseRange, RangeSet } from './acl-host.ts';
 
 /**
  * The permissions of one client on a resource, as a bit set. Each operation has an allowed bit and a denied bit, and
@@ -58,7 +58,7 @@ const allHosts = '*';
 interface HostPermissions {
   allHosts: Permissions;
   at: Map<string, Permissions> | undefined;
-  ranges: (readonly [AddressRange, Permissions])[] | undefined;
+  ranges: Map<Permissions, RangeSet> | undefined;
 }
 
 /** The ACLs of one pattern, indexed for lookups. */
@@ -98,8 +98,10 @@ export class PatternPermissions {
     }
     const range = parseRange(entry.host);
     if (range !== undefined) {
-      permissions.ranges ??= [];
-      permissions.ranges.push([range, permissionsOf(entry)]);
+      permissions.ranges ??= new Map();
+      const ranges = permissions.ranges.get(permissionsOf(entry)) ?? new RangeSet();
+      ranges.add(range);
+      permissions.ranges.set(permissionsOf(entry), ranges);
       return;
     }
     const host = canonicalHost(entry.host) ?? entry.host;
@@ -112,8 +114,6 @@ function permissionsAt(permissions: HostPermissions | undefined, host: string): 
   if (permissions === undefined) return noPermissions;
   let found = permissions.allHosts | (permissions.at?.get(host) ?? noPermissions);
   if (permissions.ranges === undefined) return found;
-  const address = parseAddress(host);
-  if (address === undefined) return found;
-  for (const [range, granted] of permissions.ranges) if (isInRange(address, range)) found |= granted;
+  for (const [granted, ranges] of permissions.ranges) if (ranges.has(host)) found |= granted;
   return found;
 }
