@@ -2,10 +2,10 @@ import { createBroker, parseBrokerConfig } from '@naru/broker';
 import { Client } from '@naru/client';
 import { createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
 import { coordinatorStatus } from '@naru/coordinator-client';
-import { encryptedRuntime } from '@naru/runtime';
+import { encryptedRuntime, NetworkError, sleep } from '@naru/runtime';
 import { CertificateAuthority, renewalIntervalMs } from '@naru/runtime/certificates';
 import { createSimulation } from '@naru/runtime/simulated';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { listenerTlsSettings } from '../../../services/broker/src/config/tls-config.ts';
 import { securityProtocols, usesTls } from '../../../services/broker/src/metadata/endpoint.ts';
 
@@ -113,7 +113,8 @@ test.each([
   expect(await openPorts()).toEqual(expected);
 });
 
-test('a broker changes no file before it refuses a local coordinator that starts later', async () => {
+/** A host with a broker that authenticates its clients, and reaches its coordinator on the loopback interface. */
+function localHost() {
   const sim = createSimulation({ seed: 1 });
   const host = sim.addNode('b1');
   const startCoordinator = (listenHost: string) => {
@@ -129,6 +130,11 @@ test('a broker changes no file before it refuses a local coordinator that starts
     'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
     'coordinator.connect': '127.0.0.1:2181',
   });
+  return { sim, host, startCoordinator, config };
+}
+
+test('a broker changes no file before it refuses a local coordinator that starts later', async () => {
+  const { sim, host, startCoordinator, config } = localHost();
   const files = () => [...host.disk.image()].filter(([path]) => path.startsWith('/data'));
   const local = await startCoordinator('127.0.0.1');
   await sim.complete((await sim.complete(createBroker(host.runtime, config))).close());
@@ -140,4 +146,22 @@ test('a broker changes no file before it refuses a local coordinator that starts
   await startCoordinator('0.0.0.0');
   expect(await sim.complete(start)).toMatch(/coordinator .* admits other hosts/);
   expect(files()).toEqual(before);
+});
+
+test.each([
+  ['0.0.0.0', /coordinator .* admits other hosts/],
+  ['127.0.0.1', /^started$/],
+])('a broker asks again if its coordinator on %s stalls after it has opened the session', async (bound, outcome) => {
+  const { sim, host, startCoordinator, config } = localHost();
+  await startCoordinator(bound);
+  const { network, timers } = host.runtime;
+  const connect = network.connect.bind(network);
+  vi.spyOn(network, 'connect')
+    .mockImplementationOnce(connect)
+    .mockImplementationOnce(async () => {
+      await sleep(timers, 2_000);
+      throw new NetworkError('timeout', 'no response');
+    });
+  await sim.runFor(5_000);
+  expect(await sim.complete(createBroker(host.runtime, config).then(() => 'started', String))).toMatch(outcome);
 });

@@ -78,7 +78,10 @@ test('with an outdated broker as a second fault, the returning broker quarantine
   expect(strays.map((path) => `${Buffer.from(disk.contentOf(path))}`).join()).toContain('only on 2 and 3');
 });
 
-test('restarted brokers keep an outdated majority waiting for the coordinator that has their changes', async () => {
+test.each([
+  { brokers: 'restarted brokers', damaged: [] },
+  { brokers: 'brokers that need a session to open their logs', damaged: ['b1', 'b2'] },
+])('$brokers keep an outdated majority waiting for the coordinator that has their changes', async ({ damaged }) => {
   const { operator, cluster, sim } = await withRecord();
   const copy = cluster.node('c1').disk.image();
   cluster.crashCoordinator(2);
@@ -87,6 +90,10 @@ test('restarted brokers keep an outdated majority waiting for the coordinator th
   await sim.runFor(3_000);
   cluster.losePowerOfAll();
   cluster.node('c1').disk.restore(copy);
+  for (const { disk } of damaged.map((name) => cluster.node(name))) {
+    const path = [...disk.files().keys()].find((each) => each.endsWith('/meta.properties')) ?? expect.unreachable();
+    disk.flipBit(path, 8 * (Buffer.from(disk.contentOf(path)).indexOf('cluster.id=') + 12));
+  }
   await startHosts(cluster, [1, 2]);
   await sim.runFor(45_000);
   expect(cluster.coordinators.map((each) => each.status().leaderId)).toEqual([0, 0]);

@@ -69,16 +69,15 @@ async function findClusterId(context: BrokerContext, sessions: SessionOptions): 
 export async function withSession<Result>(
   { runtime, coordinatorRuntime, config, logger }: BrokerContext,
   sessions: SessionOptions,
-  work: (session: CoordinatorSession) => Promise<Result>,
+  work: (session: CoordinatorSession, known: KnownQuorum) => Promise<Result>,
 ): Promise<Result> {
   const known = new KnownQuorum();
-  if (config['metadata.backup.delay.ms'] >= 0) {
-    await readBackup({ runtime, directories: config.dataDirectories, known, configured: sessions.servers, logger });
-  }
+  const directories = config['metadata.backup.delay.ms'] < 0 ? [] : config.dataDirectories;
+  const { catalog } = await readBackup({ runtime, directories, known, configured: sessions.servers, logger });
   for (;;) {
-    const session = await openSession(coordinatorRuntime, { ...sessions, known }, logger);
+    const session = await openSession(coordinatorRuntime, { ...sessions, known, witnessedZxid: catalog.zxid }, logger);
     try {
-      return await work(session);
+      return await work(session, known);
     } catch (error) {
       if (!isCoordinatorError(error, 'connection-loss', 'session-expired')) throw error;
     } finally {
