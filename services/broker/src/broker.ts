@@ -35,7 +35,14 @@ import { type ClientRules, clientRulesOf } from './start/authorizer.ts';
 import { prepareBackup } from './start/backup.ts';
 import { type BrokerContext, Failure } from './start/broker-context.ts';
 import { type BrokerLinks, linkBrokers } from './start/broker-links.ts';
-import { type Cluster, clusterIdOf, coordinatorSessions, prepareMembership } from './start/cluster.ts';
+import {
+  type Cluster,
+  type ClusterIdentity,
+  clusterIdOf,
+  coordinatorSessions,
+  prepareMembership,
+  storedClusterIds,
+} from './start/cluster.ts';
 import { type Control, prepareController } from './start/controller.ts';
 import { checkCoordinatorPorts } from './start/coordinator-ports.ts';
 import { coordinatorAccessOf } from './start/coordinator-runtime.ts';
@@ -44,6 +51,7 @@ import { prepareActivity } from './start/history.ts';
 import { bindPorts } from './start/listeners.ts';
 import { renewLogEnds } from './start/log-end-reports.ts';
 import { openBudget, watchMemory } from './start/memory.ts';
+import { outwaitOldBrokers } from './start/old-brokers.ts';
 import { prepareMaintenance, readinessOf, restartCheckOf, shareReadiness } from './start/operations.ts';
 import { limitReplicaWait } from './start/replica-wait.ts';
 import { replicate } from './start/replication.ts';
@@ -158,9 +166,7 @@ async function start(context: BrokerContext, logThreshold: LogThreshold | undefi
   const links = linkBrokers(context, tls);
   // The HTTP port opens first, because the metrics show why a startup is slow.
   const http = await openHttpPort(context, links, logThreshold);
-  const sessions = coordinatorSessions(context);
-  await checkCoordinatorPorts(context, sessions);
-  const clusterId = await clusterIdOf(context, sessions);
+  const { sessions, clusterId } = await checkCluster(context);
   const logs = await openStorage(context, { clusterId, sessions });
   const { listeners, addresses, endpoints, logins } = await bindPorts(context, tls, links.gate);
 
@@ -220,6 +226,17 @@ async function start(context: BrokerContext, logThreshold: LogThreshold | undefi
       return closing;
     },
   };
+}
+
+/** Changes no file, so that a refused host can return to its release. */
+async function checkCluster(context: BrokerContext): Promise<Pick<ClusterIdentity, 'sessions' | 'clusterId'>> {
+  const sessions = coordinatorSessions(context);
+  await checkCoordinatorPorts(context, sessions);
+  const stored = await storedClusterIds(context);
+  const clusterId = await clusterIdOf(context, sessions, stored);
+  // A new broker has no logs to convert.
+  if (stored.includes(clusterId)) await outwaitOldBrokers(context, sessions, clusterId);
+  return { sessions, clusterId };
 }
 
 /** Creates the parts that keep their state in internal topics. */

@@ -26,6 +26,7 @@ beforeEach(async () => {
 });
 
 const registered = (): number[] => [...cluster.broker(1).publisher.image.brokers.keys()].sort();
+const files = (): unknown[] => [...cluster.node('b1').disk.image()];
 
 // Releases before 0.6.0 write no location.
 const forms = [
@@ -67,13 +68,47 @@ test('a running cluster replaces it as the controller', async () => {
   await cluster.createTopic('later', 1, 2);
 });
 
-test.each(forms)('a starting broker waits until a registration with %s has ended', async (_, count) => {
+test.each(forms)('a starting broker changes no file until a registration with %s has ended', async (_, count) => {
   for (const id of [1, 2]) cluster.crashBroker(id);
   await cluster.sim.complete(session.write(registration.slice(0, count)));
+  const before = files();
   for (const id of [1, 2]) cluster.restartLater(id);
   await cluster.sim.runFor(120_000);
   expect(cluster.brokers).toEqual([]);
+  expect(cluster.notices.join()).toContain('is registered as broker 3; upgrade every broker to 0.9.1 first');
+  expect(files()).toEqual(before);
   await cluster.sim.complete(session.close());
   await cluster.sim.runFor(5_000);
   expect([registered(), cluster.failures]).toEqual([[1, 2], []]);
+});
+
+test('a refused broker changes no file while the coordinators are stopped for their upgrade', async () => {
+  for (const id of [1, 2]) cluster.crashBroker(id);
+  await cluster.sim.complete(session.write(registration));
+  const before = files();
+  cluster.restartLater(1);
+  await cluster.sim.runFor(30_000);
+  cluster.crashCoordinator(1);
+  await cluster.sim.runFor(30_000);
+  expect(files()).toEqual(before);
+  await cluster.sim.complete(session.close());
+  await cluster.restartCoordinator(1);
+  await cluster.sim.runFor(60_000);
+  expect(registered()).toEqual([1]);
+});
+
+test('without a quorum, a broker recovers its logs, and later waits before it registers', async () => {
+  for (const id of [1, 2]) cluster.crashBroker(id);
+  await cluster.sim.complete(session.write(registration));
+  cluster.crashCoordinator(1);
+  const before = files();
+  cluster.restartLater(1);
+  await cluster.sim.runFor(30_000);
+  expect(files()).not.toEqual(before);
+  await cluster.restartCoordinator(1);
+  await cluster.sim.runFor(30_000);
+  expect(cluster.brokers).toEqual([]);
+  await cluster.sim.complete(session.close());
+  await cluster.sim.runFor(5_000);
+  expect(registered()).toEqual([1]);
 });

@@ -95,9 +95,15 @@ export class BrokerHealth {
     this.conditions.watch('maintenance', {
       trouble: () => (membership.inMaintenance ? inMaintenance : undefined),
     });
+    this.watchRegistration(() => membership.registrationError);
+  }
+
+  watchRegistration(lastError: () => Error | undefined): void {
     this.conditions.watch('not-registered', {
-      trouble: () =>
-        membership.registrationError && `cannot register: ${membership.registrationError.message}; retrying`,
+      trouble: () => {
+        const error = lastError();
+        return error && `cannot register: ${error.message}; retrying`;
+      },
     });
   }
 

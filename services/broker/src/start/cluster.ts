@@ -36,8 +36,16 @@ export function coordinatorSessions({ config, health }: BrokerContext): SessionO
 }
 
 /** The id in the data directories. If one is new, damaged or different, it comes from the coordinators. */
-export async function clusterIdOf(context: BrokerContext, sessions: SessionOptions): Promise<string> {
-  const clusterId = await findClusterId(context, sessions);
+export async function clusterIdOf(
+  context: BrokerContext,
+  sessions: SessionOptions,
+  [stored, ...others]: readonly (string | undefined)[],
+): Promise<string> {
+  const ask = async (session: CoordinatorSession): Promise<string> => {
+    await ensureTree(session);
+    return ensureClusterId(session, context.runtime.random, context.config['cluster.id']);
+  };
+  const clusterId = stored !== undefined && others.length === 0 ? stored : await withSession(context, sessions, ask);
   const wanted = context.config['cluster.id'];
   if (wanted && wanted !== clusterId) {
     context.logger.warn(
@@ -48,8 +56,8 @@ export async function clusterIdOf(context: BrokerContext, sessions: SessionOptio
   return clusterId;
 }
 
-async function findClusterId(context: BrokerContext, sessions: SessionOptions): Promise<string> {
-  const { runtime, config, logger } = context;
+/** The distinct ids in the data directories, with undefined for a directory that is new or damaged. */
+export async function storedClusterIds({ runtime, config, logger }: BrokerContext): Promise<(string | undefined)[]> {
   const reads = config.dataDirectories.map((path) =>
     storedClusterId(runtime.disk, path, logger).catch((error: unknown) => {
       const hasFailed = isDiskError(error) || (error instanceof StorageError && error.code === 'failed');
@@ -57,12 +65,7 @@ async function findClusterId(context: BrokerContext, sessions: SessionOptions): 
       return undefined;
     }),
   );
-  const [stored, ...others] = new Set(await Promise.all(reads));
-  if (stored !== undefined && others.length === 0) return stored;
-  return withSession(context, sessions, async (session) => {
-    await ensureTree(session);
-    return ensureClusterId(session, runtime.random, config['cluster.id']);
-  });
+  return [...new Set(await Promise.all(reads))];
 }
 
 /** Runs repeatable work in a temporary session, before the broker has registered. */

@@ -196,7 +196,7 @@ export class CoordinatorLink {
   }
 }
 
-async function servedCluster(session: CoordinatorSession): Promise<string | undefined> {
+export async function servedCluster(session: CoordinatorSession): Promise<string | undefined> {
   const node = await session.getData(paths.clusterId);
   return node && decodeClusterId(node.path, node.data);
 }
