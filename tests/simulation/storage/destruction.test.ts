@@ -42,7 +42,7 @@ describe('a partition without a recorded deletion, as after an upgrade or a rest
     const path = '/brokers/topics/t/partitions/0/state';
     const session = await sim.complete(openSession(cluster.client.runtime, { servers: ['c1:2181'] }));
     const { data = [] } = (await sim.complete(session.getData(path))) ?? {};
-    const state = { ...JSON.parse(Buffer.from(data).toString()), deleted_below: undefined };
+    const state = { ...JSON.parse(Buffer.from(data).toString()), deleted_below: undefined, leader_deletion: undefined };
     for (const id of [2, 3]) sim.network.cut('b1', `b${id}`);
     await sim.complete(session.write([{ kind: 'set-data', path, data: Buffer.from(JSON.stringify(state)) }]));
     for (const [index, start] of starts.entries()) await loseStart(cluster, index + 1, 't', start);

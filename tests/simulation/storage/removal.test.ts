@@ -312,7 +312,7 @@ test('after an unclean election below a recorded deletion, the replicas keep the
   for (const id of [1, 2]) await cluster.restartBroker(id);
   await cluster.sim.runUntil(() => cluster.isrOf('t', 0).length === 3);
   await cluster.sim.runFor(2_000);
-  expect(startsOf(operator)).toEqual([3, 3, 0]);
+  expect(startsOf(operator)).toEqual([3, 3, 3]);
 });
 
 test('a deletion that a truncation has overtaken spares the new records at its offsets', async () => {

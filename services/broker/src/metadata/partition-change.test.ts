@@ -14,6 +14,7 @@ const history = {
   abandonedEpochs: [103, 104],
   firstEpoch: 100,
   deletedBelow: 2 ** 40,
+  leaderDeletion: { offset: 2 ** 39, epoch: 102 },
   removed: new Map([[3, 105]]),
 } as const;
 const unconfirmed = { ...members, ...history, leader: 1, leaderEpoch: 106, isUnconfirmed: true };

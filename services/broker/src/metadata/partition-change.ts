@@ -1,6 +1,6 @@
 import { assert } from '@naru/runtime';
 import { assertStartAdvances, logStartOf } from './log-start.ts';
-import { type EpochRange, noLeader, type PartitionState } from './partition-state.ts';
+import { type EpochOffset, type EpochRange, noLeader, type PartitionState } from './partition-state.ts';
 
 // Every state of a partition is the result of one of these changes. A change keeps each field that it does not name.
 
@@ -86,6 +86,14 @@ export function recordDeletion(before: PartitionState, offset: number | undefine
   // After a restore, the logs may start anywhere above this offset, so their start remains unrecorded.
   const deletedBelow = before.deletedBelow === undefined ? undefined : Math.max(before.deletedBelow, offset);
   return derive(before, { retainedFrom: offset, deletedBelow });
+}
+
+/** Like `recordDeletion`, and also binds later leaders. After a loss, the offset can be below the recorded start. */
+export function recordLeaderDeletion(before: PartitionState, leaderDeletion: EpochOffset): PartitionState {
+  const permitted = recordDeletion(before, Math.max(leaderDeletion.offset, logStartOf(before).retained));
+  // The epochs of a corrupt log must not cover records that have yet to be written.
+  const epoch = Math.min(leaderDeletion.epoch, before.leaderEpoch);
+  return derive(permitted, { leaderDeletion: { ...leaderDeletion, epoch } });
 }
 
 /** An election that may lose records withdraws this, because other records then get their offsets. */

@@ -1,4 +1,4 @@
-import { type EpochRange, type Member, noLeader, type PartitionState } from './partition-state.ts';
+import { type EpochOffset, type EpochRange, type Member, noLeader, type PartitionState } from './partition-state.ts';
 import { encodeJson, ZnodeFields } from './znode-fields.ts';
 
 const formatVersion = 1;
@@ -28,6 +28,7 @@ export function encodePartitionState(state: PartitionState): Uint8Array {
     deleted_below: state.deletedBelow,
     retained_from: state.retainedFrom,
     tiered_end: state.tieredEnd,
+    leader_deletion: state.leaderDeletion,
     timely_below: state.timelyBelow,
     clock_error: state.clockError && { behind_ms: state.clockError.behindMs, seen_ms: state.clockError.seenMs },
     removed: state.removed && Object.fromEntries(state.removed),
@@ -53,7 +54,8 @@ export function decodePartitionState(path: string, data: Uint8Array): PartitionS
     ...(fields.has('first_epoch') && { firstEpoch: fields.integer('first_epoch') }),
     ...(fields.has('deleted_below') && { deletedBelow: fields.integer('deleted_below', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.has('retained_from') && { retainedFrom: fields.integer('retained_from', 0, Number.MAX_SAFE_INTEGER) }),
-    ...(fields.has('tiered_end') && { tieredEnd: tieredEndOf(fields.object('tiered_end')) }),
+    ...(fields.has('tiered_end') && { tieredEnd: epochOffsetOf(fields.object('tiered_end')) }),
+    ...(fields.has('leader_deletion') && { leaderDeletion: epochOffsetOf(fields.object('leader_deletion')) }),
     ...(fields.has('timely_below') && { timelyBelow: fields.integer('timely_below', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.has('clock_error') && { clockError: clockErrorOf(fields.object('clock_error')) }),
     ...(fields.has('removed') && { removed: removedOf(fields.object('removed')) }),
@@ -71,7 +73,7 @@ function abandonedEpochsOf(fields: ZnodeFields): EpochRange {
   return first === undefined || last === undefined ? fields.fail('abandoned_epochs is not a pair') : [first, last];
 }
 
-function tieredEndOf(fields: ZnodeFields): PartitionState['tieredEnd'] {
+function epochOffsetOf(fields: ZnodeFields): EpochOffset {
   return { offset: fields.integer('offset', 0, Number.MAX_SAFE_INTEGER), epoch: fields.integer('epoch', -1) };
 }
 

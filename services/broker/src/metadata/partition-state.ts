@@ -62,7 +62,12 @@ export interface PartitionState {
    * The end of the manifest that justified the last removal of local records, and the epoch of its last batch. No
    * election replaces the records below it, because they decide the transactions of the remote records.
    */
-  readonly tieredEnd?: { readonly offset: number; readonly epoch: number } | undefined;
+  readonly tieredEnd?: EpochOffset | undefined;
+  /**
+   * The last deletion by a leader, which binds its successors. It covers the records below the offset that have this
+   * epoch or an earlier one. After a loss, records of later epochs can have such offsets too.
+   */
+  readonly leaderDeletion?: EpochOffset | undefined;
   /**
    * The records below this offset arrived at about the time of their timestamps. The files of a later copy cannot show
    * this, so the default retention would start again when all replicas have been replaced.
@@ -78,6 +83,11 @@ export interface PartitionState {
 export interface ClockError {
   readonly behindMs: number;
   readonly seenMs: number;
+}
+
+export interface EpochOffset {
+  readonly offset: number;
+  readonly epoch: number;
 }
 
 export type EpochRange = readonly [first: number, last: number];

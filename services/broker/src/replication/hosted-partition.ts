@@ -256,6 +256,7 @@ export class HostedPartition {
     await partition.replica.lead({ self, replicas, state, version }, isStillWanted);
     if (!partition.isLeader) return;
     partition.replica.acceptSegments();
+    partition.repeatDeletion();
     this.#retry = undefined;
     this.#options.events.led(partition);
     this.#observe(partition, target);

@@ -10,6 +10,7 @@ import type { Member } from '../metadata/partition-state.ts';
 import type { TopicTraffic } from '../traffic/topic-traffic.ts';
 import type { AckWaiter } from './ack-queue.ts';
 import { type FollowerLogEnd, type Reconciliation, reconcile } from './core/log-reconciliation.ts';
+import { deletedEnd } from './core/removal-rules.ts';
 import type { FollowerLogStarts } from './follower-log-starts.ts';
 import { LocalReplica, type LocalReplicaOptions, type ReplicaState } from './local-replica.ts';
 import { PartitionFollower, type PartitionFollowerOptions } from './partition-follower.ts';
@@ -56,7 +57,7 @@ export class Partition {
   constructor(options: PartitionOptions) {
     const { log } = options;
     this.log = log;
-    this.retained = new RetainedLog(log, options.remote);
+    this.retained = new RetainedLog(log, options.remote, () => this.#hiddenEnd);
     this.topic = log.topic;
     this.topicId = log.topicId;
     this.index = log.partition;
@@ -80,6 +81,30 @@ export class Partition {
 
   get localStartOffset(): number {
     return this.log.logStartOffset;
+  }
+
+  /**
+   * Clients see no records below this offset. It is 0 unless the log has records that another leader has deleted. A
+   * leader uses the state of its election, because its own deletions take effect when it performs them.
+   */
+  get #hiddenEnd(): number {
+    const state = this.state.leader?.leadership.state ?? this.#options.remote.saved.stateOf(this.log);
+    const end = deletedEnd(state?.leaderDeletion, this.log);
+    return end > this.log.logStartOffset ? end : 0;
+  }
+
+  /** Called on a new leader. Deletes the hidden records as soon as they are committed. Retention tries again. */
+  repeatDeletion(): void {
+    if (this.#hiddenEnd === 0) return;
+    const watcher = {
+      wake: (): void => {
+        if (this.isLeader && this.highWatermark < this.#hiddenEnd) return;
+        this.highWatermarkWatchers.delete(watcher);
+        if (this.isLeader) this.#options.gate.start.repeatDeletion(this.log);
+      },
+    };
+    this.highWatermarkWatchers.add(watcher);
+    watcher.wake();
   }
 
   /** On a leader: work on the records below this offset may be given up. See `StartGate.confirmedStart`. */
@@ -263,12 +288,15 @@ export class Partition {
   /** Reads from memory, up to `endFor(isolation)`. Returns undefined if the records must be read from disk. */
   readNow(offset: number, maxBytes: number, isolation: Isolation = 'read_uncommitted'): FetchedBatches | undefined {
     const { log } = this;
+    if (offset < this.#hiddenEnd) return undefined;
     return (isolation === 'read_committed' ? log.committed : log).readNow(offset, maxBytes, this.endFor(isolation));
   }
 
   /** Reads from the disk or from the object store. Throws `StorageError`. */
   async read(offset: number, maxBytes: number, isolation: Isolation = 'read_uncommitted'): Promise<ReadResult> {
     const { log } = this;
+    if (offset < this.#hiddenEnd)
+      return { kind: 'out-of-range', logStartOffset: this.logStartOffset, logEndOffset: log.logEndOffset };
     const local = await (isolation === 'read_committed' ? log.committed : log).read(
       offset,
       maxBytes,
@@ -283,6 +311,7 @@ export class Partition {
    * rule as for followers. A remote position is checked when it is read.
    */
   checkPosition(reader: FollowerLogEnd): Reconciliation {
+    if (reader.fetchOffset < this.#hiddenEnd) return { kind: 'out-of-range' };
     if (this.retained.isRemote(reader.fetchOffset)) return { kind: 'consistent' };
     return reconcile(reader, this.replica.logView);
   }
@@ -340,8 +369,6 @@ export class Partition {
     this.#options.gate.start.followerFetched(this.log, this.followerLogStarts);
     if (request.logStartOffset < this.log.logStartOffset)
       this.#options.gate.start.compare(this.log, request.brokerId, request.logStartOffset);
-    else if (request.logStartOffset > this.log.logStartOffset)
-      this.#options.gate.start.catchUp(this.log, this.followerLogStarts);
     return result;
   }
 

@@ -191,7 +191,7 @@ async function lookUp(
     case earliest:
       return at(partition.logStartOffset);
     case earliestLocal:
-      return at(partition.localStartOffset);
+      return at(Math.max(partition.localStartOffset, partition.logStartOffset));
     case latestTiered:
       return at(((await retained.savedEnd()) ?? 0) - 1);
     case earliestPendingUpload: {

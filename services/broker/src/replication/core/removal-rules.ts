@@ -1,5 +1,5 @@
 import type { LogStart } from '../../metadata/log-start.ts';
-import type { Member } from '../../metadata/partition-state.ts';
+import type { EpochOffset, Member } from '../../metadata/partition-state.ts';
 import { includesMember, noLeader, type PartitionState } from '../../metadata/partition-state.ts';
 
 // The evidence that each removal of records needs. One faulty node can produce none of it (row 78).
@@ -30,6 +30,22 @@ export function agreedStart(leaderStart: number, followerStarts: readonly number
 /** Whether a log lacks records that no recorded deletion covers and that another replica still has. */
 export function hasLostStart(ownStart: number, otherStart: number, start: LogStart): boolean {
   return start.isLocalRecorded && ownStart > Math.max(otherStart, start.localMax);
+}
+
+interface EpochLog {
+  readonly logStartOffset: number;
+  readonly logEndOffset: number;
+  readonly leaderEpochs: { readonly entries: readonly { readonly epoch: number; readonly startOffset: number }[] };
+}
+
+/** The end of the records that a leader has deleted and that this log still has, or else the start of the log. */
+export function deletedEnd(deletion: EpochOffset | undefined, log: EpochLog): number {
+  const { logStartOffset } = log;
+  if (deletion === undefined || deletion.offset <= logStartOffset) return logStartOffset;
+  const { entries } = log.leaderEpochs;
+  // Only a deletion removes the first entries, so the records before them are covered too.
+  const laterStart = entries.find(({ epoch }) => epoch > deletion.epoch)?.startOffset ?? log.logEndOffset;
+  return Math.max(logStartOffset, Math.min(deletion.offset, laterStart));
 }
 
 export interface UnassignedLog {

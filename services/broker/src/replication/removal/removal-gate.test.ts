@@ -6,7 +6,6 @@ import { StorageError } from '../../log/log-errors.ts';
 import { batch, LogWorld, smallConfig } from '../../log/testing/log-world.ts';
 import { permit } from '../../log/testing/permit.ts';
 import { ClusterModel, topicIdOf } from '../../metadata/testing/cluster-model.ts';
-import { FollowerLogStarts } from '../follower-log-starts.ts';
 import { describeExpired } from './expiry.ts';
 import { RemovalGate } from './removal-gate.ts';
 
@@ -105,7 +104,7 @@ describe('a whole log', () => {
     await world.complete(gate.end.truncate(log, followed, { ...request, isSuperseded: true }));
     await world.complete(gate.start.deleteBefore(log, 2, 'a request'));
     await world.complete(gate.start.applyRetention(log));
-    gate.start.catchUp(log, new FollowerLogStarts());
+    gate.start.repeatDeletion(log);
     await world.complete(gate.removeReplica(log));
     await world.simulation.runFor(1_000);
     expect([log.logStartOffset, log.logEndOffset, log.state.kind]).toEqual([0, 3, 'open']);

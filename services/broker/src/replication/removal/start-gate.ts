@@ -5,8 +5,9 @@ import { StorageError } from '../../log/log-errors.ts';
 import type { CleanupGate, LogName } from '../../log/log-manager-options.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { isAlive } from '../../metadata/metadata-image.ts';
-import { recordDeletion } from '../../metadata/partition-change.ts';
-import { agreedStart, hasLostStart, permittedStart } from '../core/removal-rules.ts';
+import { recordDeletion, recordLeaderDeletion } from '../../metadata/partition-change.ts';
+import type { PartitionState } from '../../metadata/partition-state.ts';
+import { agreedStart, deletedEnd, hasLostStart, permittedStart } from '../core/removal-rules.ts';
 import type { FollowerLogStarts } from '../follower-log-starts.ts';
 import { unlessUnreachable } from '../tiering/saved-logs.ts';
 import { DeletedRecords } from './deleted-records.ts';
@@ -21,6 +22,8 @@ const rememberedMs = 600_000;
 const surveyMsMax = 2_000;
 /** A follower repeats a deletion that lacked space this often. */
 const repeatMs = 2_000;
+
+type Reason = 'retention' | 'a request' | 'a deletion by the leader';
 
 /** The work in progress on the start of one log. Its parts can overlap. */
 interface LogState {
@@ -123,16 +126,18 @@ export class StartGate implements CleanupGate {
     else held.delete(log);
     if (dispute !== undefined) withheld.set(log, { reason: dispute });
     else if (withheld.get(log)?.retry === undefined) withheld.delete(log);
-    if (end > this.#expiry.startOf(log)) return this.#expireBefore(log, end);
+    if (end > this.#expiry.startOf(log)) return this.#expireBefore(log, end, 'retention');
+    // This comes second, because a deletion within a segment needs the space that retention frees.
+    if (this.repeatDeletion(log)) return;
     this.#completeRecord(log);
     if (!this.#isTiered(log)) await this.#expiry.recordArrival(log, highWatermark);
   }
 
-  #expireBefore(log: PartitionLog, end: number): void {
+  #expireBefore(log: PartitionLog, end: number, reason: Reason): void {
     const state = this.#stateOf(log);
     state.isExpiring = true;
     // Not awaited, so that the deletions of many logs share a write.
-    void this.#logFailure(log, this.deleteBefore(log, end, 'retention')).then(() => {
+    void this.#logFailure(log, this.deleteBefore(log, end, reason)).then(() => {
       state.isExpiring = false;
     });
   }
@@ -141,7 +146,7 @@ export class StartGate implements CleanupGate {
    * Records the deletion and performs it. Returns false if it could not be recorded. Waits while the coordinators are
    * unavailable, unless there is no other replica. Throws `StorageError`.
    */
-  async deleteBefore(log: PartitionLog, offset: number, reason: 'retention' | 'a request'): Promise<boolean> {
+  async deleteBefore(log: PartitionLog, offset: number, reason: Reason): Promise<boolean> {
     const context = this.#context;
     const { truncationsCount } = log;
     // A truncation has overtaken the decision.
@@ -207,7 +212,7 @@ export class StartGate implements CleanupGate {
 
   /** Called on a leader after each fetch of a follower. */
   followerFetched(log: PartitionLog, starts: FollowerLogStarts): void {
-    if (log.logStartOffset === 0 || this.#context.recordedStart(log).isLocalRecorded) return;
+    if (log.logStartOffset === 0 || this.#context.partitionOf(log)?.state?.leaderDeletion !== undefined) return;
     this.#stateOf(log).followerStarts = starts;
     this.#completeRecord(log);
   }
@@ -242,44 +247,53 @@ export class StartGate implements CleanupGate {
     log.reportDamage({ offset: log.logEndOffset, file, position: 0, reason });
   }
 
-  /**
-   * Called on a leader whose follower starts later. A leader that has lost the files of its log start would serve
-   * deleted records for good. It repeats a recorded deletion that two other members have performed (row 78).
-   */
-  catchUp(log: PartitionLog, starts: FollowerLogStarts): void {
-    const { uncleanEpoch, uncomparedEpoch } = this.#context.partitionOf(log)?.state ?? {};
-    // After a loss, new records can have offsets below the recorded start.
-    if ((uncleanEpoch ?? uncomparedEpoch) !== undefined || !log.config['flush.before.ack']) return;
-    if (this.#stateOf(log).isExpiring || this.#isTiered(log)) return;
-    const others = this.#startsInSync(log, starts);
-    const highWatermark = this.#options.highWatermarkOf(log) ?? 0;
-    const end = permittedStart(Math.min(highWatermark, ...others), this.#context.recordedStart(log).retained);
-    if (others.length >= 2 && end > log.logStartOffset) this.#expireBefore(log, end);
+  /** Deletes the committed records of a leader that an earlier leader has deleted. Returns false if there are none. */
+  repeatDeletion(log: PartitionLog): boolean {
+    const { leader, leaderDeletion } = this.#context.partitionOf(log)?.state ?? {};
+    const end = Math.min(deletedEnd(leaderDeletion, log), this.#options.highWatermarkOf(log) ?? 0);
+    if (leader !== this.#options.brokerId || end <= log.logStartOffset) return false;
+    if (!this.#stateOf(log).isExpiring) this.#expireBefore(log, end, 'a deletion by the leader');
+    return true;
   }
 
-  /** Starts the record after an upgrade or a restore, and keeps it current for the later replicas of a single one. */
+  /** Records the start of a leader that the metadata lacks after an upgrade, a restore or a deletion as a follower. */
   #completeRecord(log: PartitionLog): void {
-    const partition = this.#context.partitionOf(log);
     const state = this.#stateOf(log);
-    if (partition?.state?.leader !== this.#options.brokerId || state.isCompleting) return;
-    const { isTiered, isLocalRecorded, local } = this.#context.recordedStart(log);
-    // The local start of a tiered log is no deletion. `TierGate` records it.
-    if (isTiered) return;
-    let start: number | undefined;
-    if (log.logStartOffset === 0 || partition.replicas.length === 1) start = log.logStartOffset;
-    else if (!isLocalRecorded) start = agreedStart(log.logStartOffset, this.#startsInSync(log, state.followerStarts));
-    if (start === undefined || (isLocalRecorded && start <= local)) return;
+    const start = state.isCompleting ? undefined : this.#unrecordedStart(log);
+    if (start === undefined) return;
     state.isCompleting = true;
     void this.#record(log, start).then(() => {
       state.isCompleting = false;
     });
   }
 
+  #unrecordedStart(log: PartitionLog): number | undefined {
+    const { state, replicas = [] } = this.#context.partitionOf(log) ?? {};
+    if (state?.leader !== this.#options.brokerId) return undefined;
+    const { isTiered, isLocalRecorded, retained } = this.#context.recordedStart(log);
+    // The local start of a tiered log is no deletion. `TierGate` records it.
+    const start = this.#expiry.startOf(log);
+    const isSingle = replicas.length === 1;
+    if (!isTiered && !isLocalRecorded) {
+      if (start === 0 || isSingle) return start;
+      return agreedStart(start, this.#startsInSync(log, this.#stateOf(log).followerStarts));
+    }
+    // A single replica deletes without the coordinators, and its later replicas need the record.
+    return start > (state.leaderDeletion?.offset ?? 0) && (start <= retained || isSingle) ? start : undefined;
+  }
+
   async #record(log: PartitionLog, offset: number): Promise<boolean> {
+    // The log may be truncated before an attempt succeeds.
+    const deletion = { offset, epoch: log.leaderEpochs.epochOf(Math.max(offset - 1, log.logStartOffset)) };
     for (let attempt = 0; attempt < recordAttempts; attempt++) {
       const { isTiered, isLocalRecorded, retained } = this.#context.recordedStart(log);
-      if ((isTiered || isLocalRecorded) && retained >= offset) return true;
-      if (await this.#context.changeState(log, (before) => recordDeletion(before, offset))) return true;
+      const { leader, leaderDeletion } = this.#context.partitionOf(log)?.state ?? {};
+      const isCovered = offset <= Math.min(leaderDeletion?.offset ?? 0, deletedEnd(leaderDeletion, log));
+      const binds = leader === this.#options.brokerId && !isCovered;
+      if (!binds && (isTiered || isLocalRecorded) && retained >= offset) return true;
+      const change = (before: PartitionState): PartitionState =>
+        binds ? recordLeaderDeletion(before, deletion) : recordDeletion(before, offset);
+      if (await this.#context.changeState(log, change)) return true;
     }
     return false;
   }
@@ -295,7 +309,7 @@ export class StartGate implements CleanupGate {
   }
 
   /** Every response of the leader repeats its log start, so calls share a deletion in progress. */
-  async #delete(log: PartitionLog, offset: number, reason: string): Promise<void> {
+  async #delete(log: PartitionLog, offset: number, reason: Reason): Promise<void> {
     const state = this.#stateOf(log);
     const running = state.deletion;
     if (offset <= (running?.offset ?? log.logStartOffset)) return running?.done;

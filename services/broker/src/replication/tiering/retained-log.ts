@@ -23,8 +23,11 @@ export class RetainedLog {
   readonly #log: PartitionLog;
   readonly #reader: RemoteReader;
   readonly #saved: SavedLogs;
+  readonly #hiddenEnd: () => number;
 
-  constructor(log: PartitionLog, reader: RemoteReader) {
+  /** The local records below `hiddenEnd` count as deleted. */
+  constructor(log: PartitionLog, reader: RemoteReader, hiddenEnd: () => number) {
+    this.#hiddenEnd = hiddenEnd;
     this.#log = log;
     this.#reader = reader;
     this.#saved = reader.saved;
@@ -37,7 +40,7 @@ export class RetainedLog {
 
   /** The start that clients see if the local records begin at this offset. */
   startBefore(localStart: number): number {
-    return localStart === 0 ? 0 : visibleStart(this.#saved.startOf(this.#log), localStart);
+    return Math.max(this.#hiddenEnd(), localStart && visibleStart(this.#saved.startOf(this.#log), localStart));
   }
 
   get undelivered(): UndeliveredReads {
@@ -66,11 +69,17 @@ export class RetainedLog {
       const to = this.#log.logStartOffset;
       const remote = from < to ? await this.#findRemote(timestampMs, from, to) : undefined;
       if (remote !== undefined) return remote;
-      const local = await this.#log.offsetForTimestamp(timestampMs, budget);
+      const local = this.#unlessHidden(await this.#log.offsetForTimestamp(timestampMs, budget));
       // Records that have left the disk in the meantime were in neither search.
       from = Math.max(to, this.startOffset);
       if (from >= this.#log.logStartOffset) return local;
     }
+  }
+
+  /** A search cannot skip hidden records, so clients repeat it until they are deleted. */
+  #unlessHidden(found: TimestampOffset | undefined): TimestampOffset | undefined {
+    if (found === undefined || found.offset >= this.#hiddenEnd()) return found;
+    throw new StorageError('full', 'the new leader has yet to repeat a deletion, which needs free disk space');
   }
 
   async #findRemote(timestampMs: number, from: number, to: number): Promise<TimestampOffset | undefined> {
@@ -83,9 +92,9 @@ export class RetainedLog {
 
   /** The first record with the largest timestamp (KIP-734). */
   async maxTimestampOffset(budget?: ScanBudget): Promise<TimestampOffset | undefined> {
-    const local = await this.#log.maxTimestampOffset(budget);
+    const local = this.#unlessHidden(await this.#log.maxTimestampOffset(budget));
     const [from, to] = [this.startOffset, this.#log.logStartOffset];
-    if (from === to) return local;
+    if (from >= to) return local;
     const manifest = await this.#saved.within(searchTimeoutMs, this.#unpackedAt(to - 1, from));
     const remote = manifest.entries.filter(between(from, to));
     const localMs = local?.timestampMs ?? 0;
