@@ -15,9 +15,9 @@ const settings = {
 };
 const values = ['a', 'b', 'c'];
 
-async function withRecords(brokerConfig = {}): Promise<Operator> {
+async function withRecords(brokerConfig = {}, configs = {}): Promise<Operator> {
   const operator = await Operator.start(1, { ...settings, ...brokerConfig });
-  await operator.create('t', [[1, 2, 3]]);
+  await operator.create('t', [[1, 2, 3]], configs);
   for (const value of values) await operator.send('t', value);
   return operator;
 }
@@ -270,6 +270,39 @@ test.each([
   expect(cluster.logOf(1, 't')?.config['cleanup.policy']).toEqual([own]);
   expect(await operator.read('t')).toEqual(values);
 });
+
+test.each([
+  ['compact in their files', 'compact', [], 0],
+  ['compact as a dynamic setting', 'delete', ['2', '3'], 0],
+  ['delete', 'delete', [], 3],
+])(
+  'a broker with log.cleanup.policy=delete restarts alone, and the others have %s',
+  async (_, policy, names, start) => {
+    const operator = await withRecords(
+      { 'log.cleanup.policy': policy, 'log.flush.offset.checkpoint.interval.ms': 1_000 },
+      { 'cleanup.policy': 'delete' },
+    );
+    const { cluster } = operator;
+    const policyOf = (name: string, value: string) => ({
+      resource: { type: 'broker', name } as const,
+      set: { 'log.cleanup.policy': value },
+    });
+    const topic = {
+      resource: { type: 'topic', name: 't' } as const,
+      set: { 'retention.ms': 60_000 },
+      remove: ['cleanup.policy'],
+    };
+    for (const change of [policyOf('1', 'delete'), ...names.map((name) => policyOf(name, 'compact')), topic])
+      await operator.admin((admin) => admin.incrementalAlterConfigs([change]).orThrow());
+    // Saves the high watermark, because only committed records expire.
+    await cluster.sim.runFor(10_000);
+    for (const id of cluster.brokerIds) cluster.crashBroker(id);
+    await cluster.sim.runFor(60_000);
+    await cluster.restartBroker(1);
+    await cluster.sim.runFor(5_000);
+    expect(cluster.logOf(1, 't')?.logStartOffset).toBe(start);
+  },
+);
 
 test('DeleteRecords times out while the deletion cannot be recorded', async () => {
   const operator = await withRecords();

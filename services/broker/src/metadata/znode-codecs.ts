@@ -12,6 +12,8 @@ export interface BrokerLocation {
   /** Its advertised addresses, by listener. */
   readonly endpoints: readonly Endpoint[];
   readonly rack: string | undefined;
+  /** `log.cleanup.policy` of its properties file. Only `/brokers/locations/N` has it, from release 0.10.0 on. */
+  readonly cleanupPolicy?: readonly string[] | undefined;
 }
 
 /** `/brokers/ids/N`: the registration of a broker; exists as long as its session. */
@@ -165,7 +167,12 @@ function decodeRefusals(fields: ZnodeFields): TruncationRefusals {
 }
 
 export function encodeLocation(location: BrokerLocation, sessionId?: string): Uint8Array {
-  return encodeJson({ version: 1, ...locationFields(location), session: sessionId });
+  return encodeJson({
+    version: 1,
+    ...locationFields(location),
+    cleanup_policy: location.cleanupPolicy,
+    session: sessionId,
+  });
 }
 
 /** The session that has written a location. Releases before 0.9.0 name none. */
@@ -175,7 +182,11 @@ export function decodeClaimSession(path: string, data: Uint8Array): string | und
 
 export function decodeLocation(path: string, data: Uint8Array): BrokerLocation {
   const fields = ZnodeFields.parse(path, data);
-  return { endpoints: endpointsIn(fields), rack: fields.optionalText('rack') };
+  return {
+    endpoints: endpointsIn(fields),
+    rack: fields.optionalText('rack'),
+    ...(fields.has('cleanup_policy') && { cleanupPolicy: fields.texts('cleanup_policy') }),
+  };
 }
 
 function locationFields({ endpoints, rack }: BrokerLocation): Record<string, unknown> {

@@ -117,6 +117,7 @@ export function prepareMembership(context: BrokerContext, identity: ClusterIdent
     brokerId: config['broker.id'],
     endpoints,
     rack: config['broker.rack'],
+    cleanupPolicy: config['log.cleanup.policy'],
     hostId,
     directoryId: logs.directoryId,
     damaged: logs.damaged,

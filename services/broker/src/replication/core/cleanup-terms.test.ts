@@ -6,16 +6,16 @@ const usual = { cleanupPolicy: ['delete'], retentionMs: 500, retentionBytes: -1 
 const wrong = { cleanupPolicy: ['delete', 'compact'], retentionMs: 1, retentionBytes: 1 };
 
 test('row 78: the terms of one broker have no effect, on that broker or on another', () => {
-  expect(agreedTerms(wrong, [usual, usual], () => false)).toEqual(usual);
-  expect(agreedTerms(usual, [wrong, usual], () => false)).toEqual(usual);
-  expect(agreedTerms(usual, [wrong], () => false)).toEqual(usual);
+  expect(agreedTerms(wrong, [usual, usual], () => false, true)).toEqual(usual);
+  expect(agreedTerms(usual, [wrong, usual], () => false, true)).toEqual(usual);
+  expect(agreedTerms(usual, [wrong], () => false, true)).toEqual(usual);
 });
 
 test('the settings of a topic need no witness', () => {
   const isRetention = (setting: string): boolean => setting === 'retention.ms';
-  expect(agreedTerms(wrong, [usual], () => true)).toEqual(wrong);
-  expect(agreedTerms(wrong, [], isRetention)).toEqual({ ...usual, retentionMs: 1 });
-  expect(agreedTerms(usual, [{ ...usual, cleanupPolicy: ['compact'] }], isRetention).cleanupPolicy).toEqual([]);
+  expect(agreedTerms(wrong, [usual], () => true, false)).toEqual(wrong);
+  expect(agreedTerms(wrong, [], isRetention, true)).toEqual({ ...usual, retentionMs: 1 });
+  expect(agreedTerms(usual, [{ ...usual, cleanupPolicy: ['compact'] }], isRetention, true).cleanupPolicy).toEqual([]);
 });
 
 test('row 78: the true time is within the bounds despite one wrong clock, and three clocks determine it', () => {

@@ -30,12 +30,14 @@ export interface CleanupTerms {
 
 /**
  * The terms that this broker and one witness both permit. `isCommitted` is true for a setting of the topic, which the
- * coordinators have committed. All other settings are defaults of this broker.
+ * coordinators have committed. All other settings are defaults of this broker. `didOtherDelete` tells whether the last
+ * known default policy of another replica includes `delete`.
  */
 export function agreedTerms(
   own: CleanupTerms,
   witnesses: readonly CleanupTerms[],
   isCommitted: (setting: string) => boolean,
+  didOtherDelete: boolean,
 ): CleanupTerms {
   const limit = (field: 'retentionMs' | 'retentionBytes', setting: string): number => {
     if (own[field] < 0 || isCommitted(setting)) return own[field];
@@ -43,9 +45,10 @@ export function agreedTerms(
     return limits.length === 0 ? -1 : Math.max(own[field], Math.min(...limits));
   };
   const isShared = (policy: string): boolean => witnesses.some(({ cleanupPolicy }) => cleanupPolicy.includes(policy));
-  // A topic with a limit of its own, and without a policy, is meant to be deleted unless a witness objects.
+  // The limit of a topic applies even if no witness has responded yet, or a lone replica would fill its disk.
   const hasOwnLimit = isCommitted('retention.ms') || isCommitted('retention.bytes');
-  const isImplied = (policy: string): boolean => policy === 'delete' && hasOwnLimit && witnesses.length === 0;
+  const isImplied = (policy: string): boolean =>
+    policy === 'delete' && hasOwnLimit && witnesses.length === 0 && didOtherDelete;
   const retentionMs = limit('retentionMs', 'retention.ms');
   const isStated = (witness: CleanupTerms): boolean =>
     !witness.isRetentionUnset && witness.retentionMs >= 0 && witness.retentionMs <= retentionMs;

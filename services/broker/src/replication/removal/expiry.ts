@@ -8,7 +8,7 @@ import { awaitsResume } from '../../metadata/backup-state.ts';
 import { brokersWithout } from '../../metadata/features.ts';
 import { hostsOf } from '../../metadata/hosts.ts';
 import { visibleStart } from '../../metadata/log-start.ts';
-import { topicById } from '../../metadata/metadata-image.ts';
+import { defaultBrokerConfig, type MetadataImage, topicById } from '../../metadata/metadata-image.ts';
 import { recordClockError, recordTimelyArrival } from '../../metadata/partition-change.ts';
 import { type ClockError, minIsrFor, type PartitionState } from '../../metadata/partition-state.ts';
 import { agreedTerms, type CleanupTerms, skewMsMax } from '../core/cleanup-terms.ts';
@@ -200,13 +200,15 @@ export class Expiry {
 
   /** The defaults of a broker apply to the partitions that only it stores. `nowMs` is undefined without a witness. */
   #termsOf(log: PartitionLog): CleanupTerms & { readonly nowMs: number | undefined } {
-    const { witnesses, image } = this.#options;
+    const { witnesses, image, brokerId } = this.#options;
     const topic = topicById(image(), log.topicId);
-    const isOnlyReplica = topic?.partitions[log.partition]?.replicas.length === 1;
+    const replicas = topic?.partitions[log.partition]?.replicas ?? [];
+    const isOnlyReplica = replicas.length === 1;
+    const didOtherDelete = replicas.some((id) => id !== brokerId && deletesByDefault(image(), id));
     const isCommitted = (setting: string): boolean => isOnlyReplica || (topic?.config.has(setting) ?? false);
     const { clock } = witnesses;
     const nowMs = clock.confirmedMs() ?? (isOnlyReplica && witnesses.isOneHost ? clock.wallMs() : undefined);
-    return { ...agreedTerms(termsOf(log.config), witnesses.defaults(), isCommitted), nowMs };
+    return { ...agreedTerms(termsOf(log.config), witnesses.defaults(), isCommitted, didOtherDelete), nowMs };
   }
 
   /** The end of the records that have also expired on a replica of another host, if the partition has one. */
@@ -244,6 +246,13 @@ export class Expiry {
     this.#observed.set(log, { end: this.#options.highWatermarkOf(log) ?? 0, atMs: nowMs, truncationsCount });
     return isCurrent ? observed.end : 0;
   }
+}
+
+/** Whether `log.cleanup.policy` of a broker, which may be down, includes `delete`. Release 0.9.1 records no policy. */
+function deletesByDefault({ brokerConfigs, locations }: MetadataImage, brokerId: number): boolean {
+  const setFor = (name: string): string | undefined => brokerConfigs.get(name)?.get('log.cleanup.policy');
+  const policy = setFor(String(brokerId)) ?? setFor(defaultBrokerConfig) ?? locations.get(brokerId)?.cleanupPolicy;
+  return policy?.includes('delete') ?? true;
 }
 
 /** Serves `DescribeExpired`. */
