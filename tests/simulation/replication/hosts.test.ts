@@ -50,6 +50,37 @@ test('the dead letters of a leader whose clock is behind do not expire early', a
   expect(cluster.logOf(2, 'dlq.jobs')?.logStartOffset).toBe(0);
 });
 
+/** Broker 1 restarts with a clock that is behind, and reaches only the leading coordinator, which shares its host. */
+async function withoutWitness() {
+  let hostId = 'b1';
+  const cluster = await SimulatedCluster.start({
+    seed: 1,
+    brokerConfig: settings,
+    wrap: (runtime) => (runtime.network.hostName === 'b1' ? { ...runtime, machineId: hostId } : runtime),
+  });
+  const operator = new Operator(cluster);
+  await operator.create('t', [[1]], { 'message.timestamp.type': 'LogAppendTime', 'retention.ms': '86400000' });
+  await cluster.sim.complete(cluster.closeBroker(1));
+  cluster.crashBroker(1);
+  hostId = `c${cluster.coordinators.find((each) => each.status().role === 'leader')?.status().nodeId}`;
+  for (const other of ['b2', 'b3', 'c1', 'c2', 'c3']) if (other !== hostId) cluster.sim.network.cut('b1', other);
+  cluster.node('b1').setWallOffset(-eightDaysMs);
+  cluster.restartLater(1);
+  return operator;
+}
+
+test('a broker that reaches no other host gives no timestamps, and starts as soon as it reaches one', async () => {
+  const operator = await withoutWitness();
+  const { cluster, client } = operator;
+  const sent = client.producer().send({ topic: 't', value: 'a' });
+  await cluster.sim.runFor(40_000);
+  cluster.sim.network.healAll();
+  await cluster.sim.complete(sent, 10_000);
+  await cluster.sim.runFor(5_000);
+  expect([cluster.logOf(1, 't')?.logStartOffset, cluster.logOf(1, 't')?.logEndOffset]).toEqual([0, 1]);
+  expect(cluster.notices.join()).toMatch('confirm the time');
+});
+
 /** The only record has a timestamp in the future, so only the age of its file shows when it expires. */
 async function withoutAge(brokerConfig = {}): Promise<SimulatedCluster> {
   const operator = await Operator.start(1, { ...settings, ...brokerConfig });

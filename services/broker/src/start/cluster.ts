@@ -6,7 +6,7 @@ import {
   type SessionOptions,
 } from '@naru/coordinator-client';
 import { connectToPeer, createRpc, RpcError } from '@naru/rpc';
-import { formatAddress, hostIdOf, isDiskError, type Runtime } from '@naru/runtime';
+import { formatAddress, hostIdOf, isDiskError, type Runtime, sleep } from '@naru/runtime';
 import { storedClusterId } from '../log/files/log-manifest.ts';
 import { StorageError } from '../log/log-errors.ts';
 import type { LogManager } from '../log/log-manager.ts';
@@ -26,6 +26,8 @@ import { CoordinatorLink } from './coordinator-link.ts';
 
 /** How long a starting broker waits for a response from the former address of its broker id. */
 const rivalTimeoutMs = 1_000;
+
+const timeRetryMs = 250;
 
 /** Returns the means of opening sessions with the coordinators. */
 export function coordinatorSessions({ config, health }: BrokerContext): SessionOptions {
@@ -128,7 +130,10 @@ export function prepareMembership(context: BrokerContext, identity: ClusterIdent
   const membership = new ClusterMembership({
     openSession: async (signal) => {
       const session = await link.open(signal);
-      await late.witnesses?.sessionOpened();
+      await awaitTime(context, link, session, signal).catch(async (error: unknown) => {
+        await session.close();
+        throw error;
+      });
       return session;
     },
     sessionTimeoutMs: config['session.timeout.ms'],
@@ -152,6 +157,25 @@ export function prepareMembership(context: BrokerContext, identity: ClusterIdent
   });
   parts.started('membership', () => membership.stop());
   return { host: { id: hostId, name }, publisher, membership, coordinators: link };
+}
+
+/** A broker with an unchecked clock could give records timestamps by which all replicas expire them early. */
+async function awaitTime(
+  { late, health, logger, runtime }: BrokerContext,
+  link: CoordinatorLink,
+  session: CoordinatorSession,
+  signal: AbortSignal,
+): Promise<void> {
+  const mayRegister = async (): Promise<boolean> =>
+    (await late.witnesses?.sessionOpened(link.possibleAddresses)) ?? true;
+  if (await mayRegister()) return;
+  const text = `waiting for a coordinator on another host to confirm the time; let this broker reach ${link.possibleAddresses.join(', ')}`;
+  logger.warn({}, text);
+  health.begin('start-slow', text);
+  // The registration fails with an expired session, and the next one continues the wait.
+  do await sleep(runtime.timers, timeRetryMs, signal);
+  while (session.state !== 'expired' && !(await mayRegister()));
+  health.begin('start-slow', undefined);
 }
 
 async function respondsElsewhere(

@@ -84,6 +84,11 @@ export class CoordinatorLink {
     return this.#known.addresses.length > 0 ? this.#known.addresses : this.#options.sessions.servers;
   }
 
+  /** Also the configured addresses, and those that the latest session has reported before the registration. */
+  get possibleAddresses(): readonly string[] {
+    return [...new Set([...this.#latest.addresses, ...this.#options.sessions.servers])];
+  }
+
   async open(signal: AbortSignal): Promise<CoordinatorSession> {
     const { coordinatorRuntime, runtime, config, logger, health } = this.#context;
     this.#opened ??= this.#backup.open();

@@ -110,12 +110,14 @@ function findWitnesses(
     coordinators: {
       addresses: () => coordinators.addresses,
       ask: async (address, timeoutMs) => {
-        const { hostId, health } = await coordinatorStatus(coordinatorRuntime, address, {
+        const { hostId, health, nodeId, members } = await coordinatorStatus(coordinatorRuntime, address, {
           timeoutMs,
           withConditions: true,
         });
         if (hostId === undefined || health === undefined) throw new Error('the status has no host or no time');
-        return { hostId, wallMs: health.timeMs };
+        const voters = members.filter(({ voter }) => voter);
+        const voter = voters.some(({ id }) => id === nodeId) ? { id: nodeId, count: voters.length } : undefined;
+        return { hostId, wallMs: health.timeMs, voter };
       },
     },
     defaults: () => dynamic.topicDefaults,

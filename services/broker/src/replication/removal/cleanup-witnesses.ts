@@ -1,5 +1,5 @@
 import { peerMethods, type replication } from '@naru/rpc';
-import { groupBy } from '@naru/runtime';
+import { backoffMs, groupBy } from '@naru/runtime';
 import type { LogConfig } from '../../log/log-config.ts';
 import { hostsOf, isLocalhost } from '../../metadata/hosts.ts';
 import type { BrokerImage, MetadataImage } from '../../metadata/metadata-image.ts';
@@ -33,10 +33,11 @@ interface Statement {
   readonly wallMs: number;
   /** Only brokers have defaults. */
   readonly terms?: CleanupTerms;
+  /** Set by a coordinator that votes: its id, and the number of voters. */
+  readonly voter?: { readonly id: number; readonly count: number } | undefined;
 }
 
-interface Witness extends Pick<Statement, 'terms'> {
-  readonly hostId: string;
+interface Witness extends Omit<Statement, 'wallMs'> {
   /** Its wall time minus the monotonic time of this broker. */
   readonly offsetMs: number;
 }
@@ -47,8 +48,8 @@ const askedMax = 4;
 export const witnessTimeoutMs = 1_000;
 /** The decisions about many logs share one round of requests. */
 const validMs = 1_000;
-/** A broker that reaches no witness in these rounds starts with its own clock, and keeps asking. */
-const firstRoundsMax = 3;
+/** A later response would make the time look early. */
+const responseMsMax = 10 * witnessTimeoutMs;
 /** Offsets that differ by less are considered unchanged. */
 const jitterMs = 1_000;
 
@@ -69,7 +70,8 @@ export class CleanupWitnesses {
   #defaults: readonly CleanupTerms[] = [];
   /** The addresses of the coordinators when they last provided a witness, or showed that there is none. */
   #answeredAt: string | undefined;
-  #hadSession = false;
+  #mayRegister = false;
+  #startAttempts = 0;
   /** How many brokers the last round has asked, and the registrations from which it chose them. */
   #asked: { readonly count: number; readonly among: MetadataImage['brokers'] } | undefined;
   #roundsCount = 0;
@@ -114,13 +116,27 @@ export class CleanupWitnesses {
     return 2 * known.length > addresses.length && hosts.every((id) => id === host.id);
   }
 
-  /** Called before each registration. Timestamps cannot wait for a request, so the first registration does. */
-  async sessionOpened(): Promise<void> {
+  /**
+   * Called before each registration, with every address at which a coordinator may run. Timestamps cannot wait for a
+   * request, so the first registration does. Returns false if it has to wait longer.
+   */
+  async sessionOpened(addresses: readonly string[]): Promise<boolean> {
     this.#answeredAt = undefined;
     this.clock.onDoubt = () => void this.refresh();
-    if (this.#hadSession) return void this.#refreshNow();
-    this.#hadSession = true;
-    for (let round = 0; round < firstRoundsMax && this.#answeredAt === undefined; round++) await this.#refreshNow();
+    const round = this.#refreshNow();
+    if (this.#mayRegister) return true;
+    await round;
+    this.#mayRegister = this.clock.confirmedMs() !== undefined || (await this.#askAll(addresses));
+    return this.#mayRegister;
+  }
+
+  /** A session shows that most voters run. So one of them is a witness, or else most of them are on this host. */
+  async #askAll(addresses: readonly string[]): Promise<boolean> {
+    const timeoutMs = backoffMs(this.#startAttempts++, witnessTimeoutMs, responseMsMax);
+    const responses = (await Promise.all(addresses.map((each) => this.#askCoordinator(each, timeoutMs)))).flat();
+    if (this.#compareClocks(responses.filter(({ hostId }) => hostId !== this.#options.host.id))) return true;
+    const voters = responses.flatMap(({ voter }) => voter ?? []);
+    return voters.some(({ count }) => 2 * new Set(voters.map(({ id }) => id)).size > count);
   }
 
   /** Asks brokers as soon as they register, because they may be gone when their defaults are needed. */
@@ -219,8 +235,8 @@ export class CleanupWitnesses {
     });
   }
 
-  async #askCoordinator(address: string): Promise<Witness[]> {
-    const heard = await this.#hear(() => this.#options.coordinators.ask(address, witnessTimeoutMs));
+  async #askCoordinator(address: string, timeoutMs = witnessTimeoutMs): Promise<Witness[]> {
+    const heard = await this.#hear(() => this.#options.coordinators.ask(address, timeoutMs));
     for (const { hostId } of heard) this.#coordinatorHosts.set(address, hostId);
     return heard;
   }
@@ -230,7 +246,7 @@ export class CleanupWitnesses {
     const sentMs = this.clock.monotonicMs();
     const statement = await request().catch(() => undefined);
     const nowMs = this.clock.monotonicMs();
-    if (statement === undefined || nowMs - sentMs > 10 * witnessTimeoutMs) return [];
+    if (statement === undefined || nowMs - sentMs > responseMsMax) return [];
     const { wallMs, ...rest } = statement;
     return [{ ...rest, offsetMs: wallMs - nowMs }];
   }
