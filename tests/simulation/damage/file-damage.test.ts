@@ -46,6 +46,20 @@ test('a damage changes its target and nothing else', () => {
   expect(apply('/d/points', 'cut-cleanly').get('/d/points')).toEqual(file('0\n'));
 });
 
+test('a damage hits the content of a file, and not its padding', () => {
+  const padded = (text: string): string => text.padEnd(4_096, '\0');
+  const after = (path: string, kind: DamageKind): string => {
+    const disk: DiskImage = new Map([[path, file(padded('10\n20\n'))]]);
+    const entry = damaged(disk, { name: path, paths: [path], kinds: [kind] }, kind, { older, oldest: older }).get(path);
+    return entry?.kind === 'file' ? Buffer.from(entry.bytes).toString() : '';
+  };
+  expect(after('/d/log-state', 'cut')).toBe('10\n');
+  expect(after('/d/log-state', 'cut-cleanly')).toBe(padded('10\n'));
+  expect(after('/d/log-state', 'flipped-middle')).toBe(padded('10\n30\n'));
+  expect(after('/d/log-state', 'flipped-end')).toBe(padded('10\n21\n'));
+  expect(after('/d/0.log', 'cut')).toHaveLength(2_048);
+});
+
 test('a restored image survives a loss of power, and its store can be opened', async () => {
   const sim = createSimulation({ seed: 1 });
   const node = sim.addNode('a');

@@ -17,6 +17,8 @@ export const damageKinds = [
 ] as const;
 export type DamageKind = (typeof damageKinds)[number];
 
+const pageBytes = 4_096;
+
 /** The errors with which a broker refuses a directory that has lost too many copies of its identity. */
 export const unidentifiedDirectory =
   /is not the meta.properties of a broker|but no meta.properties|belongs to (cluster|broker)|are copies of the directory/;
@@ -87,7 +89,7 @@ export function damaged(image: DiskImage, target: Target, kind: DamageKind, back
     } else if (kind === 'foreign') {
       result.set(path, namesakeOf(image, path) ?? entry);
     } else if ('bytes' in entry) {
-      result.set(path, { ...entry, bytes: damagedBytes(entry.bytes, kind) });
+      result.set(path, { ...entry, bytes: damagedFile(path, entry.bytes, kind) });
     } else if (kind === 'emptied' || kind === 'cut') {
       // A directory is truncated as if by an interrupted copy: the second half of its entries is missing.
       const children = [...image.keys()].filter((each) => directoryOf(each) === path);
@@ -98,21 +100,22 @@ export function damaged(image: DiskImage, target: Target, kind: DamageKind, back
   return result;
 }
 
-/** Flips one bit in the epoch of a segment's last batch. */
-export function withEpochBit(image: DiskImage, path: string, bit: number): DiskImage {
+/** Flips one bit in the leader epoch or the base offset of a segment's last batch. No checksum covers these fields. */
+export function withBit(image: DiskImage, path: string, field: 'epoch' | 'offset', bit: number): DiskImage {
   const entry = image.get(path);
   if (entry?.kind !== 'file' || !isSegment(entry.bytes)) return image;
   const bytes = Buffer.from(entry.bytes);
-  const position = startOfLastItem(bytes) + batchLayout.partitionLeaderEpoch;
-  // An earlier step of a mixture may have cut off the epoch.
+  const lowestWord = field === 'epoch' ? batchLayout.partitionLeaderEpoch : batchLayout.baseOffset + 4;
+  const position = startOfLastItem(bytes) + lowestWord;
+  // An earlier step of a mixture may have cut off the field.
   if (position + 4 > bytes.length) return image;
   bytes.writeInt32BE(bytes.readInt32BE(position) ^ (1 << bit), position);
   return new Map(image).set(path, { ...entry, bytes });
 }
 
-/** Like `withEpochBit`, and removes the checkpoint and the journal that refute the epoch. */
+/** Flips a bit of the last epoch, and removes the checkpoint and the journal that refute the epoch. */
 export function withUncheckedEpoch(image: DiskImage, path: string, bit = 8): DiskImage {
-  const flipped = withEpochBit(image, path, bit);
+  const flipped = withBit(image, path, 'epoch', bit);
   if (flipped === image) return image;
   const isEvidence = (file: string): boolean =>
     file.endsWith('.journal') || (isWithin(file, directoryOf(path)) && file.includes('epoch'));
@@ -131,10 +134,20 @@ function isWithin(path: string, root: string): boolean {
   return path.startsWith(root) && (path.length === root.length || path[root.length] === '/');
 }
 
-export function damagedBytes(
-  bytes: Uint8Array,
-  kind: Exclude<DamageKind, 'deleted' | 'older' | 'oldest' | 'foreign'>,
-): Uint8Array {
+type ByteDamage = Exclude<DamageKind, 'deleted' | 'older' | 'oldest' | 'foreign'>;
+
+/** Damages the content of a file, and not the zeros that fill its last pages. Segments have no such padding. */
+function damagedFile(path: string, bytes: Uint8Array, kind: ByteDamage): Uint8Array {
+  if (path.endsWith('.log') || bytes.length % pageBytes !== 0) return damagedBytes(bytes, kind);
+  const content = damagedBytes(bytes.subarray(0, bytes.findLastIndex((byte) => byte !== 0) + 1), kind);
+  if (kind === 'emptied' || kind === 'cut') return content;
+  // A file that has lost its last line looks complete only with its padding.
+  const padded = new Uint8Array(bytes.length);
+  padded.set(content);
+  return padded;
+}
+
+export function damagedBytes(bytes: Uint8Array, kind: ByteDamage): Uint8Array {
   switch (kind) {
     case 'emptied':
       return bytes.subarray(0, 0);

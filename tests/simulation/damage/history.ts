@@ -122,7 +122,8 @@ export async function writeLastChanges(machines: Machines, ledger: Ledger): Prom
   const run = <Value>(work: Promise<Value>): Promise<Value> => machines.complete('the last records are written', work);
   await writes.createTopic('recent', [[1, 2, 3]]);
   await writes.configure('table', 'min.compaction.lag.ms', '0');
-  await run(writes.send({ changed: 'third' }));
+  // The last segments of the partitions of a topic begin and end alike. Only this batch tells them apart.
+  await run(writes.send(({ partition }) => ({ changed: `third of ${partition}` })));
   const { offsets } = await run(writes.begin(transactionalProducer(machines), 'open'));
   for (const [index, partition] of ledger.partitions.entries()) partition.openFrom = offsets[index];
   if (machines.directories > 1) await moveReplica(machines, { topic: 'events', partition: 0 });

@@ -106,6 +106,7 @@ const rows: readonly Row[] = [
     ].join('+'),
     2,
   ],
+  ['broker', 'killed', 'first', 'mixed', 'foreign:/data/events-1/*.log[-1]+deleted:/data/journal-format-03/*.journal'],
   ['host', 'killed', 'last', 'older', 'diverged:b1:*.log'],
   ['host', 'killed', 'last', 'older', 'rolled:b1:*.snapshot'],
   ['host', 'killed', 'last', 'clock', 'ahead'],

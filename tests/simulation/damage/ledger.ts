@@ -39,12 +39,16 @@ export interface Ledger {
 /** The value of all records in transactions that are aborted, either immediately or after the outage. */
 export const abortedValue = 'aborted';
 
-/** Compares the records that `reader` has found below `endOffset` with those that were acknowledged. */
+/**
+ * Compares the records that `reader` has found below `endOffset` with those that were acknowledged. A reader that has
+ * stopped early has come as far as `position`.
+ */
 export function checkRecords(
   ledger: PartitionLedger,
   found: readonly Written[],
   endOffset: number,
   reader: string,
+  position = endOffset,
 ): void {
   const fail = (kind: string, { key, value, offset }: Written): never => {
     throw new Violation(kind, `${ledger.topic}-${ledger.partition}, ${reader}: ${key}=${value} at offset ${offset}`);
@@ -55,7 +59,7 @@ export function checkRecords(
   const newest = new Map(expected.map((record) => [record.key, record]));
   for (const record of found) if (record.value === abortedValue) fail('aborted record is visible', record);
   for (const record of ledger.isCompacted ? newest.values() : expected) {
-    if (isAmong(found, record)) continue;
+    if (record.offset >= position || isAmong(found, record)) continue;
     if (record.value !== null) fail('acknowledged record is lost', record);
     const revived = found.find(({ key }) => key === record.key);
     if (revived !== undefined) fail('deleted key is back', revived);

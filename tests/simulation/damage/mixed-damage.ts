@@ -3,10 +3,11 @@
  * several of its witnesses are gone.
  *
  * A *step* such as `deleted:/data/events-0/*.proof` damages all files of a type in one directory, or with an index such
- * as `[-1]` only one of them. The path of a case is a seed such as `1-23`, or its steps joined by `+`.
+ * as `[-1]` only one of them. An asterisk for the directory's name selects them in all directories beside it. Besides
+ * the kinds of `file-damage.ts`, `epoch-bit2` and `offset-bit2` flip that bit in the last batch of a segment. The path
+ * of a case is a seed such as `1-23`, or its steps joined by `+`.
  */
-import { batchHeaderBytes, batchLayout } from '@naru/record';
-import { type DiskImage, type ImageEntry, SeededRandom } from '@naru/runtime/simulated';
+import { type DiskImage, SeededRandom } from '@naru/runtime/simulated';
 import { dataDirectories } from './cases.ts';
 import {
   type Backups,
@@ -17,13 +18,15 @@ import {
   directoryOf,
   typeOf,
   unidentifiedDirectory,
-  withEpochBit,
+  withBit,
 } from './file-damage.ts';
 import { victimId } from './history.ts';
 import type { Machines } from './machines.ts';
 
-/** Longer than the wait of a fetch, and than the check of conditions. */
+/** Longer than the check of conditions. */
 const settlingMs = 2_500;
+/** Few enough that most logs rely on their state, so that the damage to their other files matters. */
+const damagedStatesShare = 0.3;
 const seedPattern = /^\d+-\d+$/;
 const stepPattern = /^([a-z-]+?)(\d?):(\/[^[]+)(?:\[(-?\d+)])?$/;
 
@@ -36,31 +39,33 @@ export function stepsOf(image: DiskImage, path: string): string[] {
   const random = new SeededRandom(`mixed ${path}`);
   const pick = <Item>(items: readonly Item[]): Item => items[random.nextInt(items.length)] as Item;
   const steps: string[] = [];
+  const kindFor = (type: string): DamageKind =>
+    type !== '*.log' && type !== 'log-state' && random.chance(0.5) ? 'deleted' : pick(damageKinds);
   for (const [directory, files] of Map.groupBy(filesOf(image), directoryOf)) {
     const share = pick([0, 0.15, 0.4, 0.8]);
     for (const [type, { length }] of Map.groupBy(files, typeOf)) {
       const isSegment = type === '*.log';
-      if (!random.chance(isSegment ? 0.7 : share)) continue;
       const target = (): string =>
         `${directory}/${type}${length > 1 ? pick(['', '[-1]', `[${random.nextInt(length)}]`]) : ''}`;
-      steps.push(`${!isSegment && random.chance(0.5) ? 'deleted' : pick(damageKinds)}:${target()}`);
-      if (isSegment && random.chance(0.3)) steps.push(`epoch-bit${random.nextInt(3)}:${target()}`);
+      if (random.chance(isSegment ? 0.6 : type === 'log-state' ? damagedStatesShare : share))
+        steps.push(`${kindFor(type)}:${target()}`);
+      if (isSegment && random.chance(0.2)) steps.push(`epoch-bit${random.nextInt(3)}:${target()}`);
+      if (isSegment && random.chance(0.15)) steps.push(`offset-bit${random.nextInt(5)}:${target()}`);
     }
   }
-  return steps.filter((step) => !completesLimit(step, steps));
+  for (const name of typesAcrossDirectories(image).keys())
+    if (random.chance(0.05)) steps.push(`${kindFor(name.slice(directoryOf(name).length + 1))}:${name}`);
+  return steps;
 }
 
-/** Whether a step is the last of a combination that the fault model names as a limit. */
-function completesLimit(step: string, steps: readonly string[]): boolean {
-  const [, directory, type] = /:(.*)\/([^[]+)/.exec(step) ?? [];
-  const has = (text: string): boolean => steps.some((other) => other.includes(text));
-  // Nothing else shows that a batch has moved within a gap.
-  if (type === 'compacted') return has(`flipped-start:${directory}/*.log`);
-  const witnesses = [`${directoryOf(directory ?? '')}/log-manifest`, `${directory}/*.txnindex`, `${directory}/*.proof`];
-  return type === '*.firstabort' && witnesses.every(has);
+/** The files of each type that occurs in several directories with the same parent. */
+function typesAcrossDirectories(image: DiskImage): Map<string, string[]> {
+  const nested = filesOf(image).filter((path) => directoryOf(directoryOf(path)) !== '');
+  const types = Map.groupBy(nested, (path) => `${directoryOf(directoryOf(path))}/*/${typeOf(path)}`);
+  return new Map([...types].filter(([, paths]) => new Set(paths.map(directoryOf)).size > 1));
 }
 
-/** Applies the steps of a case, and then does what the fault model leaves to the operator or to time. */
+/** Applies the steps of a case, and then does what the fault model leaves to the operator. */
 export class MixedDamage {
   readonly #machines: Machines;
   readonly #victim: string;
@@ -84,15 +89,10 @@ export class MixedDamage {
   /** Called when all nodes have been started. */
   async settle(): Promise<void> {
     const machines = this.#machines;
-    if (this.#unidentified.length > 0) {
-      await machines.sim.runFor(settlingMs);
-      const conditions = machines.brokers.get(victimId)?.conditions ?? [];
-      if (conditions.some(({ name }) => name === 'directory-unusable')) this.#replaceDisks();
-    }
-    // A leader that has lost its log start learns it from the next fetches of both followers.
-    if (!this.#steps.some((step) => step.endsWith('.logstart'))) return;
-    await machines.until('all replicas are in sync', () => machines.areInSync());
+    if (this.#unidentified.length === 0) return;
     await machines.sim.runFor(settlingMs);
+    const conditions = machines.brokers.get(victimId)?.conditions ?? [];
+    if (conditions.some(({ name }) => name === 'directory-unusable')) this.#replaceDisks();
   }
 
   /** With a wrong meta.properties and a second wrong copy of its id, a directory looks like another one. */
@@ -121,36 +121,21 @@ function withSteps(
   log: (text: string) => void,
 ): DiskImage {
   const files = Map.groupBy(filesOf(before), (path) => `${directoryOf(path)}/${typeOf(path)}`);
+  const across = typesAcrossDirectories(before);
   return steps.reduce((image, step) => {
     const [, name, bit, type = '', index] = stepPattern.exec(step) ?? [];
-    const [all, kind] = [files.get(type), name as DamageKind];
+    const [all, kind] = [files.get(type) ?? across.get(type), name as DamageKind];
     if (all === undefined) throw new Error(`the disk has no files for ${step}`);
     const paths = index === undefined ? all : all.slice(Number(index)).slice(0, 1);
     const result = bit
-      ? paths.reduce((each, path) => withEpochBit(each, path, Number(bit)), image)
+      ? paths.reduce(
+          (each, path) => withBit(each, path, name === 'offset-bit' ? 'offset' : 'epoch', Number(bit)),
+          image,
+        )
       : damaged(image, { name: type, paths, kinds: [kind] }, kind, backups);
-    // The fault model names a log that passes every local check. Only the journal can expose such a segment.
-    const isHidden =
-      kind === 'foreign' &&
-      type.endsWith('.log') &&
-      paths.some((path) => startsAlike(image.get(path), result.get(path)));
-    if (isHidden && steps.some((other) => other.includes('.journal'))) return image;
     log(`${step}: ${changedPaths(image, result).join(' ')}`);
     return result;
   }, before);
-}
-
-/** Whether two different segments begin with the same batch. */
-function startsAlike(...entries: readonly (ImageEntry | undefined)[]): boolean {
-  const [a, b] = entries.map((entry) =>
-    entry?.kind === 'file' ? entry.bytes.subarray(batchLayout.crc, batchHeaderBytes) : undefined,
-  );
-  return (
-    a?.length === batchHeaderBytes - batchLayout.crc &&
-    b !== undefined &&
-    entries[0] !== entries[1] &&
-    Buffer.compare(a, b) === 0
-  );
 }
 
 /** Removes steps for as long as the rest still fails. */

@@ -23,7 +23,7 @@ import { playRollback, prepareRollbacks, type Rollbacks } from './rollback.ts';
 import { scheduleSome } from './schedules.ts';
 import { playStoreCase, storeCases } from './store-cases.ts';
 import { prepareStore, type StorePast } from './store-history.ts';
-import { checkNothingIsGone, verify } from './verify.ts';
+import { checkEarlyReads, checkNothingIsGone, verify } from './verify.ts';
 import { Writes } from './writes.ts';
 
 /** A cluster at the moment of its outage, before the damage. */
@@ -317,6 +317,7 @@ async function bringBack(machines: Machines, ledger: Ledger, chosen: Case): Prom
   const written = new Writes(machines, ledger, { retriesAllErrors: true }).send({ during: 'first' });
   if (order === 'first') {
     if (outage !== 'alone') await letElect(machines, chosen, [victimId, 3]);
+    if (role === 'broker') await checkEarlyReads(machines, ledger);
   } else if (outage !== 'alone' && (role === 'coordinator' || outage !== 'killed')) {
     // Restarted coordinators wait for the third one. So do brokers, if only one of them is in the ISR or the ELR.
     await letElect(machines, chosen, [2, 3]);

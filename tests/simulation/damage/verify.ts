@@ -13,6 +13,7 @@ import { consumed, Writes } from './writes.ts';
 
 /** A broker detects some damage only when it reads. It then resigns as leader and is elected again. */
 const electionsMax = 4;
+const earlyReadMs = 500;
 
 /** Checks a fully restarted cluster against everything that it has acknowledged. */
 export async function verify(machines: Machines, ledger: Ledger, role: Case['role']): Promise<void> {
@@ -82,10 +83,10 @@ async function checkCoordinators(machines: Machines): Promise<void> {
 
 /** Checks the records that a `read_committed` SDK consumer reads from the beginning, and the offsets of the groups. */
 export async function checkReads(machines: Machines, ledger: Ledger): Promise<void> {
-  const found = await machines.complete('a consumer reads all records', readAll(machines, ledger));
-  for (const [index, partition] of ledger.partitions.entries()) {
-    checkRecords(partition, found[index] ?? [], partition.openFrom ?? Number.POSITIVE_INFINITY, 'consumer');
-  }
+  // A new leader's high watermark and the markers of a transaction may arrive later than the acknowledgement.
+  const read = await machines.complete('a consumer reads all records', readAll(machines, ledger.partitions, 10_000));
+  for (const { partition, found } of read)
+    checkRecords(partition, found, partition.openFrom ?? Number.POSITIVE_INFINITY, 'consumer');
   for (const [groupId, expected] of ledger.groupOffsets) {
     const listed = machines.client.admin().listGroupOffsets(groupId, { partitions: [consumed] });
     const offset = Number((await machines.complete('group offsets are read', listed))[0]?.offset);
@@ -93,16 +94,36 @@ export async function checkReads(machines: Machines, ledger: Ledger): Promise<vo
   }
 }
 
-async function readAll(machines: Machines, ledger: Ledger): Promise<Written[][]> {
+/**
+ * Reads what the victim serves before all other replicas have returned and could correct it. It need not serve
+ * anything. The open transaction hides the records that are being written.
+ */
+export async function checkEarlyReads(machines: Machines, ledger: Ledger): Promise<void> {
+  const led = ledger.partitions.filter((name) => machines.stateOf(name)?.leader === victimId);
+  if (led.length === 0) return;
+  const read = await machines.complete('a consumer reads from the victim', readAll(machines, led, earlyReadMs));
+  for (const { partition, found } of read) {
+    const position = (found.at(-1)?.offset ?? -1) + 1;
+    checkRecords(partition, found, partition.openFrom ?? Number.POSITIVE_INFINITY, 'early consumer', position);
+  }
+}
+
+async function readAll(
+  machines: Machines,
+  partitions: readonly PartitionLedger[],
+  limitMs: number,
+): Promise<{ partition: PartitionLedger; found: Written[] }[]> {
   const consumer = machines.client.consumer({ 'auto.offset.reset': 'earliest', 'isolation.level': 'read_committed' });
-  const names = ledger.partitions.map(({ topic, partition }) => ({ topic, partition }));
+  const names = partitions.map(({ topic, partition }) => ({ topic, partition }));
   const found = names.map((): Written[] => []);
   consumer.assign(names);
-  // A new leader's high watermark and the markers of a transaction may arrive later than the acknowledgement.
-  const deadlineMs = machines.sim.nowMs + 10_000;
-  for (const [index, { records, openFrom }] of ledger.partitions.entries()) {
+  const deadlineMs = machines.sim.nowMs + limitMs;
+  for (const [index, { records, openFrom }] of partitions.entries()) {
     const end = openFrom ?? (records.at(-1)?.offset ?? -1) + 1;
-    while (Number(await consumer.position(names[index] as PartitionName)) < end && machines.sim.nowMs < deadlineMs) {
+    // Unlike `poll`, `position` waits for a leader.
+    const isRead = async (): Promise<boolean> =>
+      found[index]?.length !== 0 && Number(await consumer.position(names[index] as PartitionName)) >= end;
+    while (end > 0 && machines.sim.nowMs < deadlineMs && !(await isRead())) {
       for (const { topic, partition, offset, key, value } of await consumer.poll(100)) {
         const list = found[names.findIndex((name) => name.topic === topic && name.partition === partition)];
         list?.push({ offset: Number(offset), key: text(key) ?? '', value: text(value) });
@@ -110,7 +131,7 @@ async function readAll(machines: Machines, ledger: Ledger): Promise<Written[][]>
     }
   }
   await consumer.close();
-  return found;
+  return partitions.map((partition, index) => ({ partition, found: found[index] ?? [] }));
 }
 
 function text(bytes: Uint8Array | null): string | null {
@@ -141,7 +162,7 @@ async function checkReplicas(machines: Machines, ledger: Ledger): Promise<void> 
     const expected = expectedOnDisks(machines, ledger, name);
     const logs = ids.map((id) => storedBatches(machines, id, name, expected?.startOffset ?? 0));
     // A clock that is ahead closes the segments of an internal topic early, and that replica compacts them first.
-    const wasCompacted = ids.some((id) => machines.replica(id, name)?.log.manifestEntry.removedBelow !== undefined);
+    const wasCompacted = ids.some((id) => machines.replica(id, name)?.log.wasCompacted);
     for (const [index, log] of logs.entries()) {
       if (expected !== undefined) {
         const records = committedRecords(log).filter(({ offset }) => offset >= expected.startOffset);

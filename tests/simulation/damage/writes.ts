@@ -8,6 +8,7 @@ import { abortedValue, type Ledger, type PartitionLedger, type Written } from '.
 import { clientPort, type Machines, type PartitionName } from './machines.ts';
 
 type KeyValue = Omit<Written, 'offset'>;
+type Values = Readonly<Record<string, string | null>>;
 
 const retryMs = 250;
 const transient: ReadonlySet<number> = new Set([
@@ -79,9 +80,10 @@ export class Writes {
   }
 
   /** Sends one batch to every partition and repeats it until it is acknowledged. A null value deletes its key. */
-  async send(values: Readonly<Record<string, string | null>>, onlyTopic?: string): Promise<void> {
-    const records = Object.entries(values).map(([key, value]) => ({ key, value }));
+  async send(values: Values | ((partition: PartitionName) => Values), onlyTopic?: string): Promise<void> {
     const sendTo = async (partition: PartitionLedger): Promise<void> => {
+      const own = typeof values === 'function' ? values(partition) : values;
+      const records = Object.entries(own).map(([key, value]) => ({ key, value }));
       const { lastBatch } = partition;
       const batch = { sequence: lastBatch === undefined ? 0 : lastBatch.sequence + lastBatch.records.length, records };
       const baseOffset = await this.#produce(partition, batch);
