@@ -24,6 +24,8 @@ const removals: readonly (readonly [call: RegExp, places: readonly string[]])[] 
       'log/directories/',
       // Files without records.
       'log/files/',
+      'log/state/',
+      'log/earlier/',
     ],
   ],
 ];

@@ -62,7 +62,6 @@ export class ReplicaChecker {
       let before = seen.get(partition);
       if (before === undefined) {
         before = this.#first(partition);
-        this.#checkProofs(broker, before);
         seen.set(partition, before);
       }
       if (!isAsSeen(partition, before)) this.#compare(broker, before);
@@ -86,18 +85,6 @@ export class ReplicaChecker {
       logEndOffset: -1,
       flushedOffset: -1,
     };
-  }
-
-  /** R13: an election may leave out the segments that recovery has found without a proof. */
-  #checkProofs(broker: Broker, { replica, durable }: Seen): void {
-    const { unprovenFrom } = replica.log;
-    if (unprovenFrom === undefined || this.#isDamaged(broker.id, replica)) return;
-    // The epoch checkpoint is the proof of the last epoch.
-    if (this.#isDamaged(broker.id, replica, this.#atlas.damagedSmallFiles)) return;
-    const { flushBeforeAck } = this.#world.topicParameters(replica.topic);
-    const end = flushBeforeAck ? (durable.get(this.#world.machineOf(broker)) ?? 0) : 0;
-    require(unprovenFrom >= end, 'R13', () =>
-      `${at(broker, replica)}: has no proof from offset ${unprovenFrom}, but has counted ${end} as durable`);
   }
 
   #compare(broker: Broker, seen: Seen): void {

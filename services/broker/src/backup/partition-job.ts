@@ -57,7 +57,7 @@ export interface Source {
 
 /** Whether a cleaner has changed this log, or the log from which it was copied. */
 export function wasCleaned(log: PartitionLog): boolean {
-  return log.manifestEntry.removedBelow !== undefined;
+  return log.wasCompacted;
 }
 
 /** The offset up to which the new manifest keeps the records of the parent. */

@@ -27,7 +27,7 @@ function jobOf(
   const firsts = local.filter(({ epoch }, index) => epoch !== local[index - 1]?.epoch);
   const log = {
     logStartOffset,
-    manifestEntry: {},
+    wasCompacted: false,
     leaderEpochs: { entries: firsts.map(({ epoch, offset }) => ({ epoch, startOffset: offset })) },
     read: async (offset: number) => ({
       kind: 'batches',

@@ -8,7 +8,7 @@ async function stoppedLog(seed: string, how: 'clean' | 'kill') {
   const world = new LogWorld(seed);
   const log = await world.open();
   for (const epoch of [1, 2]) {
-    await world.complete(log.leaderEpochs.assign(epoch, log.logEndOffset));
+    await world.complete(log.assignEpoch(epoch, log.logEndOffset));
     for (let i = 0; i < 12; i++) log.appendAsLeader(batch(3, { timestampMs: 1_000 + i }), epoch, 0);
   }
   await world.complete(log.flush());
@@ -79,7 +79,7 @@ describe('large batches', () => {
     const world = new LogWorld('large', { ...new LogWorld('x').config, 'segment.bytes': 400_000 });
     world.tailBytes = 0;
     const log = await world.open();
-    await world.complete(log.leaderEpochs.assign(0, 0));
+    await world.complete(log.assignEpoch(0, 0));
     const sizes = [10, 150_000, 10, 70_000, 66_000, 10, 300_000, 10, 10, 90_000];
     for (const valueBytes of sizes) log.appendAsLeader(batch(2, { valueBytes: valueBytes / 2 }), 0, 0);
     for (let offset = 0; offset < log.logEndOffset; offset++) {

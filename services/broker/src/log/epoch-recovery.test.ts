@@ -76,7 +76,7 @@ async function crashedWithFlippedBit(segments: number[][], offset: number, bit: 
     const file = world.path(`${String(places.length).padStart(20, '0')}.log`);
     let position = 0;
     for (const epoch of epochs) {
-      if (epoch > log.latestEpoch) await world.complete(log.leaderEpochs.assign(epoch, places.length));
+      if (epoch > log.latestEpoch) await world.complete(log.assignEpoch(epoch, places.length));
       const records = batch(1);
       log.appendAsLeader(records, epoch, 0);
       places.push([file, position]);

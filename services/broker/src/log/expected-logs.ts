@@ -3,6 +3,7 @@ import type { LogManifest, ManifestEntry } from './files/log-manifest.ts';
 import { classifyName, type PartitionName, partitionDirectoryName } from './files/partition-directory.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { ignoreFullDisk } from './shortage.ts';
+import type { LogIdentity } from './state/facts.ts';
 
 /** A log whose partition directory has disappeared from its data directory. */
 export interface MissingLog extends PartitionName {
@@ -17,6 +18,8 @@ export interface MissingLog extends PartitionName {
 export class ExpectedLogs {
   readonly #manifest: LogManifest;
   readonly #missing = new Map<string, MissingLog>();
+  /** The entries that the file may still have, because the disk was full when they were removed. */
+  readonly #removed = new Set<string>();
 
   constructor(manifest: LogManifest) {
     this.#manifest = manifest;
@@ -44,9 +47,15 @@ export class ExpectedLogs {
     return this.#manifest.entries.get(name);
   }
 
+  /** Undefined if the entry belongs to another topic with the same name. */
+  entryFor(log: LogIdentity): ManifestEntry | undefined {
+    const entry = this.entryOf(nameOf(log));
+    return (entry?.topicId ?? log.topicId) === log.topicId ? entry : undefined;
+  }
+
   /**
-   * Called once, after the logs have been opened. `otherNames` are partitions that had records according to other
-   * files. They matter if the manifest itself was lost or is out of date.
+   * Called once, after the logs have been opened. `otherNames` are the directories that startup has quarantined.
+   * They matter if the manifest itself was lost or is out of date.
    */
   async compare(logs: Iterable<PartitionLog>, otherNames: Iterable<string>): Promise<void> {
     const opened = new Map([...logs].map((log) => [nameOf(log), log]));
@@ -60,10 +69,6 @@ export class ExpectedLogs {
       assert(kind.kind === 'partition', `${name} names a partition`);
       this.#missing.set(name, { topic: kind.topic, partition: kind.partition, topicId });
     }
-    if ([...opened.values()].every((log) => log.areProofsWritten)) {
-      this.#manifest.hasProofs = true;
-      this.#manifest.syncsProofs = true;
-    }
     await this.update(opened.values());
   }
 
@@ -73,11 +78,13 @@ export class ExpectedLogs {
     return this.update([log]);
   }
 
-  /** Copies the values of the logs' marker files to the manifest. Durable when it resolves, unless the disk is full. */
+  /** Durable when it resolves, unless the disk is full. A damaged log keeps its entry, which may be the evidence. */
   update(logs: Iterable<PartitionLog>): Promise<void> {
     for (const log of logs) {
       const name = nameOf(log);
-      if (!this.#missing.has(name)) this.#manifest.set(name, log.manifestEntry);
+      if (this.#missing.has(name)) continue;
+      const known = log.facts.damage && this.entryFor(log);
+      this.#manifest.set(name, known ? { ...known, topicId: log.topicId } : log.manifestEntry);
     }
     return ignoreFullDisk(this.#manifest.save());
   }
@@ -86,7 +93,15 @@ export class ExpectedLogs {
   remove(name: string): Promise<void> {
     this.#missing.delete(name);
     this.#manifest.delete(name);
-    return ignoreFullDisk(this.#manifest.save());
+    this.#removed.add(name);
+    return ignoreFullDisk(this.confirmRemoval(name));
+  }
+
+  /** Called before a log is created, which the entry of its predecessor would make look outdated. Throws `DiskError`. */
+  async confirmRemoval(name: string): Promise<void> {
+    if (!this.#removed.has(name)) return;
+    await this.#manifest.save();
+    this.#removed.delete(name);
   }
 }
 

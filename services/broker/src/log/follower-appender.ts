@@ -1,22 +1,20 @@
-import type { BatchHeader } from '@naru/record';
 import { assert } from '@naru/runtime';
-import type { GroupCommit } from './group-commit.ts';
-import type { JournalLink } from './journal/journal-link.ts';
-import type { LogConfig } from './log-config.ts';
 import type { LogParts } from './log-parts.ts';
 import type { FollowerAppend } from './log-types.ts';
 import { validateReplicatedBatches } from './log-validator.ts';
-import type { CompactionMark } from './segment/compaction-mark.ts';
-import type { Segment } from './segment/segment.ts';
+
+export interface AppendKind {
+  /** The batches are acknowledged only after a `commit`, so their write can be deferred until then. */
+  readonly awaitsCommit: boolean;
+  /** The batches are committed already, and may be of any age. */
+  readonly isReplay?: boolean;
+  readonly hasGaps?: boolean;
+}
 
 export interface FollowerAppenderOptions {
   readonly directory: string;
-  readonly config: () => LogConfig;
-  readonly commit: GroupCommit;
-  readonly journal: Pick<JournalLink, 'addEpoch'>;
   /** Writes validated batches to the active segment, and advances the log end offset to `nextOffset`. */
-  readonly write: (records: Uint8Array, nextOffset: number, awaitsCommit: boolean, isReplay: boolean) => void;
-  readonly onCheckpointDue?: (() => void) | undefined;
+  readonly write: (records: Uint8Array, nextOffset: number, how: AppendKind) => void;
 }
 
 /**
@@ -65,10 +63,17 @@ export class FollowerAppender {
       return { kind: 'unexpected-epoch', latest: this.#parts.leaderEpochs.latest, found: beyond.partitionLeaderEpoch };
     }
     assert(found.nextOffset > firstOffset, 'an append has records');
-    if (found.hasGaps) this.#raiseCompactionMark('gapsBelow', found.nextOffset);
-    this.#options.write(records, found.nextOffset, awaitsCommit, firstOffset < highWatermark);
-    if (found.hasGaps) this.#recordGaps(this.#parts.segments.active);
-    if (found.newEpochs.length > 0) this.#learn(found.newEpochs);
+    const { health, leaderEpochs, state } = this.#parts;
+    const { newEpochs, hasGaps } = found;
+    health.assertWritable();
+    if (hasGaps && state.facts.removedBelow === undefined) state.note({ removedBelow: 0 });
+    for (const header of newEpochs) leaderEpochs.learn(header.partitionLeaderEpoch, header.baseOffset);
+    try {
+      this.#options.write(records, found.nextOffset, { awaitsCommit, isReplay: firstOffset < highWatermark, hasGaps });
+    } catch (error) {
+      if (newEpochs.length > 0) leaderEpochs.truncateFromEnd(firstOffset);
+      throw error;
+    }
     return { kind: 'appended', firstOffset, lastOffset: found.nextOffset - 1 };
   }
 
@@ -79,42 +84,15 @@ export class FollowerAppender {
    */
   followRemovals(removedBelow: number): void {
     const { logStartOffset, logEndOffset } = this.#parts.bounds;
-    if (logEndOffset < removedBelow && this.#parts.compactionMark.copiedAt < removedBelow) {
+    const { state } = this.#parts;
+    if (logEndOffset < removedBelow && (state.facts.copiedAt ?? 0) < removedBelow) {
       if (logStartOffset < logEndOffset || this.#parts.producers.state.transactions.openCount > 0) {
         const reason = `the log ends at ${logEndOffset}, but the leader has removed markers or tombstones up to ${removedBelow}`;
         this.#parts.health.noteDamage({ offset: logEndOffset, file: this.#options.directory, position: 0, reason });
         this.#parts.health.assertWritable();
       }
-      this.#raiseCompactionMark('copiedAt', removedBelow);
+      state.note({ copiedAt: removedBelow });
     }
-    if (removedBelow > this.#parts.compactionMark.removedBelow) this.#raiseCompactionMark('removedBelow', removedBelow);
-  }
-
-  #learn(firstBatches: readonly BatchHeader[]): void {
-    const { leaderEpochs, health } = this.#parts;
-    try {
-      this.#options.journal.addEpoch(() => {
-        for (const header of firstBatches) leaderEpochs.learn(header.partitionLeaderEpoch, header.baseOffset);
-      });
-    } catch (error) {
-      throw health.appendFailed(error);
-    }
-    // Until the epoch is written, recovery may reject its first batch (`EpochRecovery`). A failed sync is reported
-    // through `onFailure`.
-    if (!this.#options.config()['flush.before.ack']) this.#options.commit.flush().catch(() => {});
-  }
-
-  /** Must be called before the batches that `offset` refers to are written. */
-  #raiseCompactionMark(field: Parameters<CompactionMark['raise']>[0], offset: number): void {
-    this.#options.onCheckpointDue?.();
-    try {
-      this.#parts.compactionMark.raise(field, offset);
-    } catch (error) {
-      throw this.#parts.health.appendFailed(error);
-    }
-  }
-
-  #recordGaps({ baseOffset, nextOffset, sizeBytes, active: { offsetsSum } }: Segment): void {
-    if (offsetsSum !== undefined) this.#parts.compactionMark.record({ baseOffset, nextOffset, sizeBytes, offsetsSum });
+    if (removedBelow > (state.facts.removedBelow ?? 0)) state.note({ removedBelow });
   }
 }

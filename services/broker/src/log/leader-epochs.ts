@@ -1,16 +1,14 @@
-import type { Disk } from '@naru/runtime';
 import { assert } from '@naru/runtime';
-import { formatCheckpoint, parseCheckpoint, parseWhole, readIfExists } from './files/checkpoint-file.ts';
-import { ChecksumMark } from './files/checksum-mark.ts';
-import { EpochMarks, type EpochStart, epochMarkOf } from './files/epoch-marks.ts';
 import { StorageError } from './log-errors.ts';
 import type { EpochEndOffset } from './log-types.ts';
+import { numbersIn, without } from './state/facts.ts';
+import type { StateFile } from './state/state-file.ts';
 
-export const leaderEpochFile = 'leader-epoch-checkpoint';
-/** Remains from an interrupted write. Releases before 0.7.0 also create it instead of `EpochMarks`. */
-export const pendingEpochFile = `${leaderEpochFile}.tmp`;
-
-export type { EpochStart };
+/** A leader epoch and the offset of its first record. */
+export interface EpochStart {
+  readonly epoch: number;
+  readonly startOffset: number;
+}
 
 const unknownEpoch: EpochEndOffset = { epoch: -1, endOffset: -1 };
 
@@ -18,46 +16,18 @@ const unknownEpoch: EpochEndOffset = { epoch: -1, endOffset: -1 };
  * The leader epochs of a log with their start offsets (KIP-101). Replicas compare them to find where their logs
  * diverge. Epochs and start offsets strictly increase (L2).
  *
- * The epochs are stored in Kafka's `leader-epoch-checkpoint`. No batch counts as flushed before its epoch is durable
- * (row 62), either in that file or in the journal (`EpochMarks`). After a truncation the file may be out of date, which
- * is safe because it can be rebuilt from the batch headers.
+ * Each change is noted in the state, which is written before the next batch (row 62).
  */
 export class LeaderEpochs {
-  /** Whether the file was verified to be the latest version, and unmodified, when the log was opened. */
-  readonly wasVerified: boolean;
-  readonly #checksum: ChecksumMark;
-  readonly #marks: EpochMarks;
-  readonly #disk: Disk;
-  readonly #directory: string;
+  readonly #state: StateFile;
   #entries: EpochStart[];
-  /** Counts changes in memory. The file contains all changes up to `#written`. */
-  #changes = 0;
-  #written = 0;
-  #writing: Promise<void> | undefined;
-  /** The value of `#changes` when the latest epoch was deferred. While they are equal, the file lacks that epoch. */
-  #deferredAt: number | undefined;
+  /** The latest epoch has no batch yet, and the state lacks it. */
+  #isDeferred = false;
 
-  private constructor(disk: Disk, directory: string, entries: EpochStart[], names: readonly string[]) {
-    this.#checksum = new ChecksumMark(names, disk, directory);
-    if (names.includes(pendingEpochFile)) this.#changes++;
-    this.wasVerified = !this.isDirty && this.#checksum.matches(contentOf(entries));
-    this.#marks = new EpochMarks(names, disk, directory);
-    if (this.hasMarks) this.#changes++;
-    this.#disk = disk;
-    this.#directory = directory;
-    this.#entries = entries;
-  }
-
-  /** `found` is false when the file is missing or unreadable. The epochs must then be rebuilt from the batches. */
-  static async load(
-    disk: Disk,
-    directory: string,
-    names: readonly string[],
-  ): Promise<{ readonly epochs: LeaderEpochs; readonly found: boolean }> {
-    const path = `${directory}/${leaderEpochFile}`;
-    const bytes = names.includes(leaderEpochFile) ? await readIfExists(disk, path) : undefined;
-    const entries = bytes === undefined ? undefined : parseEpochs(bytes);
-    return { epochs: new LeaderEpochs(disk, directory, entries ?? [], names), found: entries !== undefined };
+  constructor(state: StateFile) {
+    const { epochs } = state.facts;
+    this.#state = state;
+    this.#entries = numbersIn(epochs).map((epoch) => ({ epoch, startOffset: epochs[epoch] as number }));
   }
 
   get entries(): readonly EpochStart[] {
@@ -67,41 +37,6 @@ export class LeaderEpochs {
   /** The latest epoch, or -1 if there is none. */
   get latest(): number {
     return this.#entries.at(-1)?.epoch ?? -1;
-  }
-
-  get isDirty(): boolean {
-    return this.#changes !== this.#written;
-  }
-
-  /** Increases by one when an epoch is added, and with every other change. */
-  get version(): number {
-    return this.#changes;
-  }
-
-  get writtenVersion(): number {
-    return this.#written;
-  }
-
-  get marks(): readonly EpochStart[] {
-    return this.#marks.all;
-  }
-
-  get hasMarks(): boolean {
-    return this.#marks.all.length > 0;
-  }
-
-  /** Whether every release keeps a batch whose epoch has only a marker file. */
-  get areMarksSufficient(): boolean {
-    return !this.#checksum.hasEarlierName;
-  }
-
-  /** After a recovery, whether the verified checkpoint lacks nothing but the epochs of the marker files. */
-  get lacksOnlyMarks(): boolean {
-    const count = this.#entries.length - this.marks.length;
-    if (!this.hasMarks || !this.wasVerified || !this.areMarksSufficient || count < 0) return false;
-    const names = this.marks.map(epochMarkOf);
-    const areMarked = this.#entries.slice(count).every((entry) => names.includes(epochMarkOf(entry)));
-    return areMarked && this.#checksum.matches(contentOf(this.#entries.slice(0, count)));
   }
 
   /** Epoch of the record at `offset`, -1 when no entry covers it. */
@@ -137,76 +72,48 @@ export class LeaderEpochs {
       "the coordinators were restored to an older state; stop them and run 'naru coordinator recover' (docs/operations/recovery.md)";
     throw new StorageError(
       'failed',
-      `${this.#directory} has records of leader epoch ${this.latest}, but the new leader epoch is ${epoch}: ${cause}`,
+      `${this.#state.directory} has records of leader epoch ${this.latest}, but the new leader epoch is ${epoch}: ${cause}`,
     );
   }
 
-  /** Adds the epoch of a new leader; durable when it resolves. Assigning the latest epoch again changes nothing. */
-  async assign(epoch: number, startOffset: number): Promise<void> {
-    this.begin(epoch, startOffset);
-    await this.persist();
-  }
-
-  /** Like `assign`, but only in memory. */
+  /** Adds the epoch of a new leader. Assigning the latest epoch again changes nothing. */
   begin(epoch: number, startOffset: number): void {
     this.#dropDeferred();
-    // A later epoch without records can only come from a corrupt file. Recovery had no batch to check it against.
-    while (this.latest > epoch && (this.#entries.at(-1) as EpochStart).startOffset >= startOffset) {
-      this.#entries.pop();
-      this.#changes++;
-    }
+    // A later epoch without records was assigned before the coordinators were restored.
+    this.#set(this.#entries.filter((entry) => entry.epoch <= epoch || entry.startOffset < startOffset));
     this.learn(epoch, startOffset);
   }
 
-  /** Like `assign`, but leaves the write to the first batch. Returns false if the file has to change anyway. */
+  /** Like `begin`, but leaves the record to the first batch. Returns false if the state has to change anyway. */
   defer(epoch: number, startOffset: number): boolean {
     this.#dropDeferred();
-    const isAddition = epoch > this.latest && (this.#entries.at(-1)?.startOffset ?? -1) < startOffset;
-    if (this.isDirty || !isAddition) return false;
-    this.#entries.push({ epoch, startOffset });
-    this.#deferredAt = this.#changes;
-    return true;
+    this.#isDeferred = epoch > this.latest && (this.#entries.at(-1)?.startOffset ?? -1) < startOffset;
+    if (this.#isDeferred) this.#entries.push({ epoch, startOffset });
+    return this.#isDeferred;
   }
 
-  /**
-   * Called before every append. If the process is killed before a deferred epoch is written, recovery must not reject
-   * the batch because it contradicts a verified checkpoint. Returns that epoch. Throws `DiskError`.
-   */
-  beforeAppend(): EpochStart | undefined {
-    if (this.#deferredAt === undefined) return undefined;
-    const marked = this.markLatest();
-    this.#deferredAt = undefined;
-    this.#changes++;
-    return marked;
-  }
-
-  /** Creates the marker file of the latest epoch, which `persist` removes. Throws `DiskError`. */
-  markLatest(): EpochStart | undefined {
-    const latest = this.#entries.at(-1);
-    if (latest !== undefined) this.#marks.add(latest);
-    return latest;
+  /** Called before every append. */
+  beforeAppend(): void {
+    if (this.#isDeferred) this.#set(this.#entries);
   }
 
   #dropDeferred(): void {
-    if (this.#deferredAt === this.#changes) this.#entries.pop();
-    this.#deferredAt = undefined;
+    if (this.#isDeferred) this.#entries.pop();
+    this.#isDeferred = false;
   }
 
-  /** Adds an epoch that was found in appended batches. */
+  /** Adds the epoch of batches that are about to be appended. */
   learn(epoch: number, startOffset: number): void {
     if (epoch === this.latest) return;
     assert(epoch > this.latest, `leader epoch ${epoch} after ${this.latest} (L2)`);
     // An epoch that starts here has no records. It is removed, because start offsets strictly increase.
-    while ((this.#entries.at(-1)?.startOffset ?? -1) >= startOffset) this.#entries.pop();
-    this.#entries.push({ epoch, startOffset });
-    this.#changes++;
+    this.#set([...this.#entries.filter((entry) => entry.startOffset < startOffset), { epoch, startOffset }]);
   }
 
   /** Called for every truncation of the log, even if it removes no records (row 17, KAFKA-10706). */
   truncateFromEnd(endOffset: number): void {
     this.#dropDeferred();
-    const kept = this.#entries.filter((entry) => entry.startOffset < endOffset);
-    this.#set(kept);
+    this.#set(this.#entries.filter((entry) => entry.startOffset < endOffset));
   }
 
   /** Moves the start of the epoch that contains the new log start offset to that offset. */
@@ -217,66 +124,25 @@ export class LeaderEpochs {
     this.#set([{ epoch: covering.epoch, startOffset }, ...this.#entries.slice(firstKept + 1)]);
   }
 
+  /** Called after recovery. An epoch that begins at the log end stays, because its leader may have reported it. */
+  fitTo(logStartOffset: number, logEndOffset: number): void {
+    this.truncateFromEnd(logEndOffset + 1);
+    this.truncateFromStart(logStartOffset);
+  }
+
   clear(): void {
     this.#set([]);
   }
 
-  /** Replaces all entries by those found in the batches. */
-  replace(entries: readonly EpochStart[]): void {
-    this.#entries = [...entries];
-    this.#changes++;
-  }
-
-  /** Writes the current entries; durable when it resolves. */
-  async persist(): Promise<void> {
-    while (this.#writing !== undefined) await this.#writing.catch(() => {});
-    if (!this.isDirty) return;
-    const changes = this.#changes;
-    this.#writing = this.#write([...this.#entries], this.marks).then(() => {
-      this.#written = Math.max(this.#written, changes);
-    });
-    try {
-      await this.#writing;
-    } finally {
-      this.#writing = undefined;
-    }
-  }
-
-  /** Writes the checksum if an earlier release wrote the file or the marker file was lost. Throws `DiskError`. */
-  async restoreChecksum(): Promise<void> {
-    if (this.#entries.length > 0 && !this.isDirty) await this.#checksum.set(contentOf(this.#entries));
-  }
-
-  /** Replacing the file syncs the directory, which also makes the name of the marker file durable. */
-  async #write(entries: readonly EpochStart[], marks: readonly EpochStart[]): Promise<void> {
-    const content = contentOf(entries);
-    await this.#checksum.set(content);
-    await this.#disk.replaceFile(`${this.#directory}/${leaderEpochFile}`, content);
-    if (marks.length > 0) await this.#marks.remove(marks, entries);
-  }
-
   #set(entries: EpochStart[]): void {
-    if (entries.length === this.#entries.length && entries[0]?.startOffset === this.#entries[0]?.startOffset) return;
     this.#entries = entries;
-    this.#changes++;
+    this.#isDeferred = false;
+    const recorded = this.#state.facts.epochs;
+    const change: Record<string, number | null> = without(Object.keys(recorded));
+    for (const { epoch, startOffset } of entries) {
+      if (recorded[epoch] === startOffset) delete change[epoch];
+      else change[epoch] = startOffset;
+    }
+    if (Object.keys(change).length > 0) this.#state.note({ epochs: change });
   }
-}
-
-function contentOf(entries: readonly EpochStart[]): Uint8Array {
-  return formatCheckpoint(entries.map((entry) => [entry.epoch, entry.startOffset]));
-}
-
-function parseEpochs(bytes: Uint8Array): EpochStart[] | undefined {
-  const lines = parseCheckpoint(bytes, 2);
-  if (lines === undefined) return undefined;
-  const entries: EpochStart[] = [];
-  for (const [epochText, startText] of lines) {
-    const epoch = parseWhole(epochText);
-    const startOffset = parseWhole(startText);
-    const last = entries.at(-1);
-    if (epoch === undefined || startOffset === undefined || epoch < 0 || startOffset < 0) return undefined;
-    if (last !== undefined && (epoch <= last.epoch || startOffset <= last.startOffset)) return undefined;
-    entries.push({ epoch, startOffset });
-  }
-  return entries;
 }

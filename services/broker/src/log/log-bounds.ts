@@ -5,8 +5,8 @@ import type { SegmentList } from './segment/segment-list.ts';
  * The offsets that delimit a log: synced ≤ flushed ≤ written ≤ log end, and log start ≤ written (L3). All parts of a
  * log share one object, which only these classes change:
  *
- * - `PartitionLog` advances `logEndOffset` after an append.
- * - `LogDurability` sets `flushedOffset`, `syncedOffset` and `unprovenOffset` after recovery and after a sync.
+ * - `PartitionLog` advances `logEndOffset` and `gapsEnd` after an append.
+ * - `LogDurability` sets `flushedOffset` and `syncedOffset` after recovery and after a sync.
  * - `JournalLease` advances `flushedOffset` after a sync of the journal.
  * - `LogCleanup` advances `logStartOffset` when it deletes records.
  * - `LogTruncation` sets all fields, while no append or sync is in progress.
@@ -20,8 +20,8 @@ export class LogBounds {
   flushedOffset = 0;
   /** Everything below this offset is durable in the segments. */
   syncedOffset = 0;
-  /** The offset from which the proofs on the disk are provisional. */
-  unprovenOffset: number | undefined;
+  /** The end of the last append that had a gap. */
+  gapsEnd = 0;
   /**
    * The number of truncations so far. A read that started before the latest truncation may have returned records that
    * are no longer in the log.

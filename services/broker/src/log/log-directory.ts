@@ -1,9 +1,9 @@
 import type { Logger } from '@naru/observability';
 import { assert, type DiskLock, isDiskError, randomUuid, Slots } from '@naru/runtime';
-import type { CleanerCheckpoint } from './compaction/cleaner.ts';
 import { Waves } from './concurrently.ts';
+import { hasOwnLog } from './earlier/earlier-manifest.ts';
 import { ExpectedLogs } from './expected-logs.ts';
-import { type Checkpointed, OffsetCheckpoint } from './files/checkpoint-file.ts';
+import { OffsetCheckpoint } from './files/checkpoint-file.ts';
 import { takeCleanShutdown, writeCleanShutdown } from './files/clean-shutdown.ts';
 import {
   assertOwn,
@@ -17,16 +17,12 @@ import {
 } from './files/directory-identity.ts';
 import { LogManifest } from './files/log-manifest.ts';
 import { classifyName, deletedName, partitionDirectoryName, strayName } from './files/partition-directory.ts';
-import { hasTopicIdMark } from './files/topic-identity.ts';
 import { Journal, type JournalOptions } from './journal/journal.ts';
 import { journalDirectoryIn } from './journal/journal-file.ts';
 import { StorageError } from './log-errors.ts';
-import type { LogCheckpoints, PartitionLog } from './partition-log.ts';
+import type { PartitionLog } from './partition-log.ts';
 
-export const recoveryPointFile = 'recovery-point-offset-checkpoint';
 export const highWatermarkFile = 'replication-offset-checkpoint';
-export const logStartFile = 'log-start-offset-checkpoint';
-export const cleanerFile = 'cleaner-offset-checkpoint';
 
 export interface LogDirectoryOptions extends JournalOptions {
   /** Whether another data directory expects this partition, which an operator may have moved here. */
@@ -39,20 +35,17 @@ export interface LogDirectoryOptions extends JournalOptions {
 type Entry = readonly [topic: string, partition: number, offset: number];
 
 /**
- * One data directory (an entry of `log.dirs`): its identity, its lock, its journal, its checkpoint files and its
- * partition directories.
+ * One data directory (an entry of `log.dirs`): its identity, its lock, its journal, its manifest, its high
+ * watermarks and its partition directories.
  */
-export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
+export class LogDirectory {
   readonly path: string;
   readonly directoryId: string;
   /** From the clean shutdown marker of the last broker process; undefined after a crash. */
   readonly cleanShutdown: { readonly brokerEpoch: number } | undefined;
   readonly ignoresCase: boolean;
-  /** The value of `LogManifest.hasProofs` when the directory was opened. */
-  readonly hadProofs: boolean | undefined;
-  /** Whether the last process may have acknowledged batches of a segment without a proof. */
-  readonly mayLackProofs: boolean;
   readonly logs = new Set<PartitionLog>();
+  readonly manifest: LogManifest;
   readonly expected: ExpectedLogs;
   readonly journal: Journal;
   /**
@@ -69,24 +62,9 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
 
   readonly #options: LogDirectoryOptions;
   readonly #lock: DiskLock;
-  readonly #start: number;
-  readonly #recoveryPointFile: OffsetCheckpoint;
   readonly #highWatermarkFile: OffsetCheckpoint;
-  readonly #logStartFile: OffsetCheckpoint;
-  readonly #cleanerFile: OffsetCheckpoint;
-  /**
-   * The content of the checkpoint files. Entries of partitions that are not open yet must be kept when a file is
-   * replaced.
-   */
-  #recoveryPoints = new Map<string, number>();
-  #areRecoveryPointsLost = false;
-  #areRecoveryPointsChecked = true;
-  #logStarts = new Map<string, number>();
-  #areLogStartsWrong = false;
-  #areLogStartsChecked = true;
-  #mustWriteLogStarts = false;
+  /** Entries of partitions that are not open yet must be kept when the file is replaced. */
   #highWatermarks = new Map<string, number>();
-  #cleanedTo = new Map<string, number>();
 
   private constructor(
     options: LogDirectoryOptions,
@@ -103,18 +81,13 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     this.directoryId = opened.directoryId;
     this.ignoresCase = opened.ignoresCase;
     this.cleanShutdown = opened.clean;
-    this.hadProofs = opened.manifest.hasProofs;
-    this.mayLackProofs = this.hadProofs === true && !opened.manifest.syncsProofs;
     this.#lock = opened.lock;
-    this.#start = opened.manifest.start;
+    this.manifest = opened.manifest;
     this.expected = new ExpectedLogs(opened.manifest);
     this.journal = new Journal(options);
     this.syncs = new Slots(2 * (options.disk.threadsCount ?? 4));
     const idOf = (name: string): string | undefined => this.expected.entryOf(name)?.topicId;
-    this.#recoveryPointFile = new OffsetCheckpoint(options.disk, `${options.path}/${recoveryPointFile}`, idOf);
     this.#highWatermarkFile = new OffsetCheckpoint(options.disk, `${options.path}/${highWatermarkFile}`, idOf);
-    this.#logStartFile = new OffsetCheckpoint(options.disk, `${options.path}/${logStartFile}`, idOf);
-    this.#cleanerFile = new OffsetCheckpoint(options.disk, `${options.path}/${cleanerFile}`, idOf);
   }
 
   /**
@@ -143,7 +116,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
       manifest.setOwner({ brokerId, clusterId, directoryId });
       const ignoresCase = (await disk.stat(`${path}/META.PROPERTIES`)) !== undefined;
       const directory = new LogDirectory(options, { directoryId, ignoresCase, lock, clean, manifest });
-      await directory.#readCheckpoints();
+      directory.#highWatermarks = await directory.#highWatermarkFile.readUsable(logger);
       return directory;
     } catch (error) {
       await lock.release();
@@ -164,7 +137,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     const partitions = (await disk.list(path)).filter(
       (name) => classifyName(name).kind === 'partition' && !options.isListedElsewhere?.(name),
     );
-    if (partitions.length > 0 && (owner !== undefined || !(await hasTopicIdMark(disk, path, partitions)))) {
+    if (partitions.length > 0 && (owner !== undefined || !(await hasOwnLog(disk, path, partitions)))) {
       throw new StorageError(
         'foreign-directory',
         `${path} contains ${partitions[0]} but no meta.properties; ${unidentifiedFix}`,
@@ -183,124 +156,8 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     return bytes;
   }
 
-  recoveryPointOf(topic: string, partition: number): number {
-    return this.#recoveryPoints.get(partitionDirectoryName(topic, partition)) ?? 0;
-  }
-
-  /** The checkpoint of recovery points exists but is corrupt or unreadable. */
-  get areRecoveryPointsLost(): boolean {
-    return this.#areRecoveryPointsLost;
-  }
-
-  /** False if the recovery points have no valid checksum. Earlier releases wrote no checksum. */
-  get areRecoveryPointsChecked(): boolean {
-    return this.#areRecoveryPointsChecked;
-  }
-
-  get areLogStartsChecked(): boolean {
-    return this.#areLogStartsChecked;
-  }
-
-  /** Names of the partitions that had records when the recovery points were last written. */
-  get namesWithRecords(): readonly string[] {
-    return [...this.#recoveryPoints].filter(([, offset]) => offset > 0).map(([name]) => name);
-  }
-
-  /** The highest offset that the checkpoints show to be committed. */
-  committedOffsetOf(topic: string, partition: number): number {
-    const cleanedTo = this.#cleanedTo.get(partitionDirectoryName(topic, partition)) ?? 0;
-    return Math.max(cleanedTo, this.highWatermarkOf(topic, partition));
-  }
-
-  logStartOf(topic: string, partition: number): number {
-    if (this.#areLogStartsWrong) return 0;
-    return this.#logStarts.get(partitionDirectoryName(topic, partition)) ?? 0;
-  }
-
-  /**
-   * Called when a log was opened and has determined its log start offset. If the checkpoint differs, the next write
-   * corrects it.
-   */
-  compareLogStart(log: PartitionLog): void {
-    const name = partitionDirectoryName(log.topic, log.partition);
-    const said = this.#logStarts.get(name);
-    const used = log.logStartOffset;
-    if (log.state.kind !== 'open' || (said ?? 0) === used) return;
-    this.#logStarts.set(name, used);
-    this.#mustWriteLogStarts = true;
-    if (said === undefined) return;
-    const file = `${this.path}/${logStartFile}`;
-    this.#options.logger.warn(
-      { file, partition: name, said, used },
-      'ignored a checkpointed log start offset that the log does not confirm',
-    );
-  }
-
-  /** Called after all logs were opened; rewrites the checkpoint of log start offsets if it was wrong. */
-  async correctLogStarts(): Promise<void> {
-    if (this.#areLogStartsWrong) {
-      const confirmed = [...this.logs].filter((log) => log.state.kind === 'open');
-      this.#logStarts = new Map(
-        confirmed.map((log) => [partitionDirectoryName(log.topic, log.partition), log.logStartOffset]),
-      );
-    }
-    if (!this.#mustWriteLogStarts && !this.#areLogStartsWrong) return;
-    this.#mustWriteLogStarts = false;
-    this.#areLogStartsWrong = false;
-    await this.#logStartFile.write(() => entriesOf(this.#logStarts));
-  }
-
   highWatermarkOf(topic: string, partition: number): number {
     return this.#highWatermarks.get(partitionDirectoryName(topic, partition)) ?? 0;
-  }
-
-  async recoveryPointLowered(log: PartitionLog, offset: number): Promise<void> {
-    const name = partitionDirectoryName(log.topic, log.partition);
-    // Records that are appended after the truncation point have not been cleaned. If they counted as clean, a tombstone
-    // among them could be removed before the records that it deletes.
-    if ((this.#cleanedTo.get(name) ?? 0) > offset) await this.#setCleanedTo(name, offset);
-    if ((this.#recoveryPoints.get(name) ?? 0) <= offset) return;
-    this.#recoveryPoints.set(name, offset);
-    await this.#writeRecoveryPoints();
-  }
-
-  async marksChanged(log: PartitionLog): Promise<void> {
-    if (this.logs.has(log)) await this.expected.update([log]);
-  }
-
-  cleanedTo(log: PartitionLog): number {
-    return this.#cleanedTo.get(partitionDirectoryName(log.topic, log.partition)) ?? 0;
-  }
-
-  async logCleaned(log: PartitionLog, offset: number): Promise<void> {
-    if (this.logs.has(log)) await this.#setCleanedTo(partitionDirectoryName(log.topic, log.partition), offset);
-  }
-
-  async #setCleanedTo(name: string, offset: number): Promise<void> {
-    this.#cleanedTo.set(name, offset);
-    await this.#cleanerFile.write(() => entriesOf(this.#cleanedTo));
-  }
-
-  async logStartMoved(log: PartitionLog, offset: number): Promise<void> {
-    this.#logStarts.set(partitionDirectoryName(log.topic, log.partition), offset);
-    await this.#logStartFile.write(() => entriesOf(this.#logStarts));
-  }
-
-  /**
-   * Row 60: a recovery point never exceeds what a successful sync has covered. The manifest is written first, because
-   * recovery finds ABORT markers in the batches only beyond the recovery point.
-   */
-  async checkpointRecoveryPoints(): Promise<void> {
-    let hasChanged = false;
-    for (const log of this.logs) {
-      const name = partitionDirectoryName(log.topic, log.partition);
-      const { recoveryPoint } = log;
-      if (recoveryPoint === undefined || this.#recoveryPoints.get(name) === recoveryPoint) continue;
-      this.#recoveryPoints.set(name, recoveryPoint);
-      hasChanged = true;
-    }
-    await this.expected.update(this.logs);
-    if (hasChanged) await this.#writeRecoveryPoints();
   }
 
   /** Writes even if nothing has changed, so that an idle broker notices a disk that hangs. */
@@ -313,28 +170,23 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     await this.#highWatermarkFile.write(() => entriesOf(this.#highWatermarks));
   }
 
-  /** Copies the checkpoint entries of a log that has moved to this directory. `writeCheckpoints` stores them. */
-  takeCheckpoints(log: PartitionLog, source: LogDirectory): void {
-    const name = partitionDirectoryName(log.topic, log.partition);
-    this.#logStarts.set(name, log.logStartOffset);
-    this.#highWatermarks.set(name, source.highWatermarkOf(log.topic, log.partition));
-    if (source.cleanedTo(log) > 0) this.#cleanedTo.set(name, source.cleanedTo(log));
+  /** Copies the high watermark of a log that has moved to this directory. The next checkpoint stores it. */
+  takeHighWatermark({ topic, partition }: PartitionLog, source: LogDirectory): void {
+    this.#highWatermarks.set(partitionDirectoryName(topic, partition), source.highWatermarkOf(topic, partition));
   }
 
-  async writeCheckpoints(): Promise<void> {
-    await this.checkpointRecoveryPoints();
-    await this.checkpointHighWatermarks(() => undefined);
-    await this.#logStartFile.write(() => entriesOf(this.#logStarts));
-    await this.#cleanerFile.write(() => entriesOf(this.#cleanedTo));
-  }
-
-  /** Removes the checkpoint entries of a partition. They would make a new partition with the same name look damaged. */
+  /** Removes the high watermark of a partition. It stays if the file cannot be written, so that the next call tries again. */
   async forget(topic: string, partition: number): Promise<void> {
     const name = partitionDirectoryName(topic, partition);
-    await forgetEntry(this.#recoveryPoints, name, () => this.#writeRecoveryPoints());
-    await forgetEntry(this.#logStarts, name, () => this.#logStartFile.write(() => entriesOf(this.#logStarts)));
-    await forgetEntry(this.#cleanedTo, name, () => this.#cleanerFile.write(() => entriesOf(this.#cleanedTo)));
-    await forgetEntry(this.#highWatermarks, name, () => this.checkpointHighWatermarks(() => undefined));
+    const offset = this.#highWatermarks.get(name);
+    if (offset === undefined) return;
+    this.#highWatermarks.delete(name);
+    try {
+      await this.#highWatermarkFile.write(() => entriesOf(this.#highWatermarks));
+    } catch (error) {
+      this.#highWatermarks.set(name, offset);
+      throw error;
+    }
   }
 
   /**
@@ -349,7 +201,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     try {
       await this.journal.close();
       if (clean !== undefined)
-        await writeCleanShutdown(this.#options.disk, this.path, { ...clean, start: this.#start });
+        await writeCleanShutdown(this.#options.disk, this.path, { ...clean, start: this.manifest.start });
     } catch (error) {
       if (!isDiskError(error, 'full')) throw error;
       const text = 'the disk is too full to record a clean shutdown, so the next start recovers the logs';
@@ -357,69 +209,6 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     } finally {
       await this.#lock.release();
     }
-  }
-
-  /**
-   * A corrupt or unreadable checkpoint does not stop the broker, but none of its values is used. Without recovery
-   * points, all batches are checked. Log start offsets are then taken from the partition directories and high
-   * watermarks from the other replicas, and compacted logs are cleaned from their start. A corrupt checkpoint never
-   * causes a deletion (rows 58, 64).
-   */
-  async #readCheckpoints(): Promise<void> {
-    const recoveryPoints = await this.#readOne(this.#recoveryPointFile);
-    this.#areRecoveryPointsLost = recoveryPoints.checksum === 'wrong';
-    this.#areRecoveryPointsChecked = recoveryPoints.checksum === 'right';
-    this.#recoveryPoints = usable(recoveryPoints);
-    const logStarts = await this.#readOne(this.#logStartFile);
-    this.#logStarts = logStarts.offsets;
-    this.#areLogStartsWrong = logStarts.checksum === 'wrong';
-    this.#areLogStartsChecked = logStarts.checksum === 'right';
-    this.#highWatermarks = usable(await this.#readOne(this.#highWatermarkFile));
-    const cleanedTo = await this.#readOne(this.#cleanerFile);
-    // These offsets require a valid checksum. A value that is too large would remove tombstones before the records that
-    // they delete.
-    this.#cleanedTo = cleanedTo.checksum === 'right' ? cleanedTo.offsets : new Map();
-  }
-
-  async #readOne(file: OffsetCheckpoint): Promise<Checkpointed> {
-    try {
-      const checkpointed = await file.read();
-      // The next write would preserve the names in this file. An invalid partition name shows that the file is corrupt,
-      // so the other entries may be wrong too.
-      const invalid = [...checkpointed.offsets.keys()].find((name) => classifyName(name).kind !== 'partition');
-      if (invalid !== undefined) {
-        throw new StorageError('unreadable', `${JSON.stringify(invalid)} in the checkpoint is not a partition`);
-      }
-      if (checkpointed.checksum === 'wrong') {
-        this.#options.logger.warn({ file: file.path }, 'ignored a checkpoint file with a wrong checksum');
-      }
-      if (checkpointed.foreign !== undefined) {
-        const fields = { file: file.path, partitions: checkpointed.foreign };
-        this.#options.logger.warn(fields, 'ignored the checkpointed offsets of other topics with the same names');
-      }
-      return checkpointed;
-    } catch (error) {
-      if (!(error instanceof StorageError) || error.code !== 'unreadable') throw error;
-      this.#options.logger.error({ err: error, file: file.path }, 'ignored an unreadable checkpoint file');
-      return { offsets: new Map(), checksum: 'wrong' };
-    }
-  }
-
-  #writeRecoveryPoints(): Promise<void> {
-    return this.#recoveryPointFile.write(() => entriesOf(this.#recoveryPoints));
-  }
-}
-
-/** The entry stays if the file cannot be written, so that the next call tries again. */
-async function forgetEntry(offsets: Map<string, number>, name: string, write: () => Promise<void>): Promise<void> {
-  const offset = offsets.get(name);
-  if (offset === undefined) return;
-  offsets.delete(name);
-  try {
-    await write();
-  } catch (error) {
-    offsets.set(name, offset);
-    throw error;
   }
 }
 
@@ -429,10 +218,6 @@ function entriesOf(offsets: ReadonlyMap<string, number>): Entry[] {
     assert(kind.kind === 'partition', `${name} names a partition`);
     return [kind.topic, kind.partition, offset];
   });
-}
-
-function usable({ offsets, checksum }: Checkpointed): Map<string, number> {
-  return checksum === 'wrong' ? new Map() : offsets;
 }
 
 async function renameDirectory(

@@ -1,15 +1,16 @@
 import type { Logger } from '@naru/observability';
 import { type Disk, isDiskError } from '@naru/runtime';
 import { currentPath } from './directories/movable-directory.ts';
-import { removeDamageMark, writeDamageMark } from './files/damage-mark.ts';
 import { StorageError, UnreadableError } from './log-errors.ts';
 import type { LogDamage, LogState } from './log-types.ts';
 import { baseOffsetOf } from './segment/segment.ts';
+import type { StateFile } from './state/state-file.ts';
 
 export interface LogHealthOptions {
   readonly disk: Disk;
   readonly logger: Logger;
   readonly directory: string;
+  readonly state: StateFile;
   readonly onFailure?: (error: StorageError) => void;
   readonly onDamage?: (damage: LogDamage) => void;
 }
@@ -52,16 +53,18 @@ export class LogHealth {
     if (this.#state.kind !== 'open') return;
     this.#state = { kind: 'damaged', damage };
     this.#options.logger.error({ ...damage }, 'log is damaged');
-    // Not awaited: if the marker is lost, the next read of the batch finds the damage again.
-    writeDamageMark(this.#options.disk, this.#options.directory, damage).catch((error) => this.appendFailed(error));
+    this.#options.state.note({ damage });
+    // Not awaited: if the record is lost, the next read of the batch finds the damage again.
+    this.#options.state.save().catch((error) => this.appendFailed(error));
     this.#options.onDamage?.(damage);
   }
 
-  /** Called when the damaged part was truncated. */
+  /** Called when a truncation is durable, which removes any damaged part. */
   async repaired(): Promise<void> {
-    if (this.#state.kind !== 'damaged') return;
-    await removeDamageMark(this.#options.disk, this.#options.directory);
-    this.#state = { kind: 'open' };
+    const { state } = this.#options;
+    const isDamaged = this.#state.kind === 'damaged';
+    await state.save(isDamaged ? { damage: null } : undefined);
+    if (isDamaged) this.#state = { kind: 'open' };
   }
 
   /**

@@ -1,28 +1,32 @@
 import type { Logger } from '@naru/observability';
-import { type Disk, DiskError } from '@naru/runtime';
-import { writeDamageMark } from './files/damage-mark.ts';
+import { type Disk, DiskError, type Random, type Runtime } from '@naru/runtime';
 import { partitionDirectoryName } from './files/partition-directory.ts';
-import { correctTopicId, rewriteTopicId, writeNewTopicId } from './files/topic-identity.ts';
+import { newLeaseId } from './journal/journal-format.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { StorageError } from './log-errors.ts';
 import type { NewLog } from './log-manager-options.ts';
 import type { LogRegistry } from './log-registry.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { assertFreeSpace, ignoreShortage, isShortage, repeatableStepFailed } from './shortage.ts';
+import { emptyFacts } from './state/facts.ts';
+import { lostState } from './state/lost-state.ts';
+import { StateFile } from './state/state-file.ts';
 
 /**
- * Creates, quarantines and detaches partition directories, and keeps the checkpoints and the manifest consistent with
+ * Creates, quarantines and detaches partition directories, and keeps the manifest consistent with
  * them if the broker crashes between two steps. `LogManager` runs at most one operation per partition at a time.
  */
 export class LogLifecycle {
   readonly #registry: LogRegistry;
   readonly #disk: Disk;
+  readonly #random: Random;
   readonly #logger: Logger;
   readonly #placeholders = new WeakSet<PartitionLog>();
 
-  constructor(registry: LogRegistry, disk: Disk, logger: Logger) {
+  constructor(registry: LogRegistry, { disk, random }: Pick<Runtime, 'disk' | 'random'>, logger: Logger) {
     this.#registry = registry;
     this.#disk = disk;
+    this.#random = random;
     this.#logger = logger;
   }
 
@@ -51,22 +55,55 @@ export class LogLifecycle {
     const name = partitionDirectoryName(wanted.topic, wanted.partition);
     const missing = dataDirectory.expected.missing.get(name);
     // A log that replaces a lost log is empty. If it became the leader, the other replicas would truncate their logs.
-    // Its manifest entry is therefore kept, so that recovery detects the missing segments (row 68).
+    // Its manifest entry is therefore kept, and the log is damaged (row 68).
     const isMissing = missing !== undefined && (missing.topicId ?? wanted.topicId) === wanted.topicId;
     if (!isMissing) {
       await dataDirectory.forget(wanted.topic, wanted.partition);
       if (missing !== undefined) await dataDirectory.expected.remove(name);
+      await dataDirectory.expected.confirmRemoval(name);
     }
     const path = `${dataDirectory.path}/${name}`;
     await this.#disk.makeDirectory(path);
-    if (isEmpty && !isMissing) {
-      const files = await writeNewTopicId(this.#disk, path, wanted.topicId);
-      return this.#registry.open(dataDirectory, wanted, { isNew: true, files });
+    const files = isEmpty ? [] : await this.#disk.list(path);
+    if (isMissing || files.length > 0) {
+      const log = await this.#openAgain(dataDirectory, wanted, path);
+      if (isEmpty) this.#placeholders.add(log);
+      return log;
     }
-    await rewriteTopicId(this.#disk, path, wanted.topicId);
-    const log = await this.#registry.open(dataDirectory, wanted, { isNew: !isMissing });
-    if (isEmpty) this.#placeholders.add(log);
-    return log;
+    const state = StateFile.create(this.#registry.diskOf(path), path, emptyFacts(wanted, newLeaseId(this.#random)));
+    return this.#open(dataDirectory, state, wanted, files);
+  }
+
+  /** Opens a log that this process has closed, or has found missing. */
+  async #openAgain(dataDirectory: LogDirectory, wanted: NewLog, path: string): Promise<PartitionLog> {
+    const disk = this.#registry.diskOf(path);
+    const [found, files, lease] = [await StateFile.read(disk, path), await disk.list(path), newLeaseId(this.#random)];
+    const state =
+      found?.facts.topicId === wanted.topicId
+        ? found
+        : lostState(
+            StateFile.create(disk, path, emptyFacts(wanted, lease)),
+            dataDirectory.expected.entryFor(wanted),
+            files,
+          );
+    // The journal may have revoked the last lease.
+    state.note({ lease });
+    return this.#open(dataDirectory, state, wanted, files);
+  }
+
+  async #open(
+    dataDirectory: LogDirectory,
+    state: StateFile,
+    { config }: NewLog,
+    files: string[],
+  ): Promise<PartitionLog> {
+    try {
+      state.write();
+    } catch (error) {
+      await state.close();
+      throw error;
+    }
+    return this.#registry.open(dataDirectory, state, config, { files });
   }
 
   #directoryOf(log: PartitionLog): LogDirectory {
@@ -75,35 +112,20 @@ export class LogLifecycle {
     return directory;
   }
 
-  /**
-   * Fixes a corrupt local topic id, which differs in only a few characters from the cluster's id for the same topic
-   * name.
-   */
-  async correctTopicId(log: PartitionLog, wanted: NewLog): Promise<PartitionLog> {
-    const dataDirectory = this.#directoryOf(log);
-    const { directory, topicId: said } = log;
-    this.#logger.warn({ directory, said, used: wanted.topicId }, 'corrected a corrupt topic id');
-    await log.close();
-    this.#registry.remove(log);
-    await dataDirectory.expected.remove(partitionDirectoryName(log.topic, log.partition));
-    await correctTopicId(this.#disk, directory, said, wanted.topicId);
-    return this.#registry.open(dataDirectory, wanted, { isNew: false });
-  }
-
-  /** The damage marker stays until recovery has found the log intact, so a crash at any point leaves it damaged. */
+  /** The state has the damage until recovery has found the log intact, so a crash at any point leaves it damaged. */
   async reopen(log: PartitionLog, change: (directory: string) => Promise<void>): Promise<PartitionLog> {
     const dataDirectory = this.#directoryOf(log);
     await assertFreeSpace(this.#disk, dataDirectory.path);
     await log.flush();
     // This ends the lease. A replay would otherwise write to the positions of the old files.
-    await log.betweenSyncs(async () => log.damage && writeDamageMark(this.#disk, log.directory, log.damage));
+    await log.betweenSyncs(async () => {});
     this.#registry.remove(log);
     await log.abandon();
     await change(log.directory);
     // The log is no longer registered, so even a shortage cannot be retried.
-    return this.#registry
-      .open(dataDirectory, log, { isNew: false })
-      .catch((error: Error) => Promise.reject(error.cause ?? error));
+    return this.#openAgain(dataDirectory, log, log.directory).catch((error: Error) =>
+      Promise.reject(error.cause ?? error),
+    );
   }
 
   async quarantine(log: PartitionLog): Promise<void> {
@@ -125,9 +147,6 @@ export class LogLifecycle {
     // The entries belong to the missing log if this is the directory of an earlier topic with the same name.
     if (dataDirectory.expected.missing.has(name)) return dataDirectory.rename(name, as);
     await dataDirectory.expected.remove(name);
-    // A checkpoint must not name a directory that no longer exists, unless `finishDeletion` can recognize it as
-    // deleted.
-    if (as === 'stray') await dataDirectory.forget(log.topic, log.partition);
     // The directory of a damaged log may have been removed while the broker was running.
     if ((await this.#disk.stat(log.directory)) === undefined) await this.#disk.makeDirectory(log.directory);
     const path = await dataDirectory.rename(name, as);

@@ -1,86 +1,114 @@
-import { type Disk, isDiskShortage } from '@naru/runtime';
+import type { Disk } from '@naru/runtime';
 import { forEachConcurrently } from './concurrently.ts';
-import { checksumSuffix } from './files/checksum-mark.ts';
-import { damageMarkFile, writeDamageMark } from './files/damage-mark.ts';
-import { type EpochStart, epochMarkOf } from './files/epoch-marks.ts';
-import { isProofFile } from './files/file-proofs.ts';
-import {
-  classifyName,
-  incomingMarkFile,
-  type PartitionName,
-  partitionDirectoryName,
-  partitionMetadataFile,
-  readTopicId,
-} from './files/partition-directory.ts';
-import { findTopicId } from './files/topic-identity.ts';
-import { type ReplayTarget, replayJournal } from './journal/journal-replay.ts';
+import { convertDirectory } from './earlier/convert-directory.ts';
+import { classifyName, incomingMarkFile, type PartitionName } from './files/partition-directory.ts';
+import { newLeaseId, stateRecordPosition } from './journal/journal-format.ts';
+import { replayJournal } from './journal/journal-replay.ts';
 import type { LogDirectory } from './log-directory.ts';
-import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
+import type { LogManagerOptions } from './log-manager-options.ts';
 import type { LogRegistry } from './log-registry.ts';
-import { logSuffix, segmentName } from './segment/segment.ts';
-import { ignoreFullDisk, ignoreShortage } from './shortage.ts';
+import { baseOffsetOf } from './segment/segment.ts';
+import { emptyFacts } from './state/facts.ts';
+import { lostState } from './state/lost-state.ts';
+import { StateFile } from './state/state-file.ts';
+
+type LoaderOptions = Pick<LogManagerOptions, 'runtime' | 'logger' | 'defaultConfig'>;
 
 /**
  * Opens all logs of a data directory at startup. Replays the journal, completes interrupted deletions, removes
- * interrupted creations, and quarantines partition directories that have no usable topic id (rows 18, 58).
+ * interrupted creations, and quarantines partition directories whose topic id is unknown (rows 18, 58).
  */
-export async function loadLogs(
-  directory: LogDirectory,
-  registry: LogRegistry,
-  options: Pick<LogManagerOptions, 'runtime' | 'logger' | 'defaultConfig'>,
-): Promise<void> {
-  const { disk } = options.runtime;
+export async function loadLogs(directory: LogDirectory, registry: LogRegistry, options: LoaderOptions): Promise<void> {
+  const { runtime, logger } = options;
+  const { disk } = runtime;
   const names = await disk.list(directory.path);
-  const pending: NewLog[] = [];
-  const unidentified: string[] = [];
-  const topicIds = new Map<string, string | undefined>();
-  // Recovery reuses these listings. `findTopicId` changes only files that recovery does not read.
   const listings = new Map<string, string[]>();
   await forEachConcurrently(names, async (name) => {
-    const path = `${directory.path}/${name}`;
-    const files = classifyName(name).kind === 'partition' ? await listIfDirectory(disk, path) : undefined;
-    if (files === undefined) return;
-    const listed = directory.expected.entryOf(name)?.topicId;
-    if (listed === undefined && (await isUnfinishedCreation(disk, path, files))) return disk.remove(path);
-    listings.set(name, files);
-    if (files.includes(incomingMarkFile)) directory.incoming.add(name);
-    topicIds.set(name, await findTopicId(disk, path, files, listed, options.logger));
+    const { kind } = classifyName(name);
+    if (kind === 'deleted') await disk.remove(`${directory.path}/${name}`);
+    if (kind === 'future') directory.futures.push(name);
+    const files = kind === 'partition' ? await listIfDirectory(disk, `${directory.path}/${name}`) : undefined;
+    if (files !== undefined) listings.set(name, files);
+    if (files?.includes(incomingMarkFile)) directory.incoming.add(name);
   });
-  const targets = [...listings].map(([name, files]) => replayTargetOf(disk, directory, name, files));
-  if (directory.cleanShutdown === undefined)
-    await replayJournal({ disk, logger: options.logger }, directory.path, targets);
-  for (const name of names) {
-    const kind = classifyName(name);
-    if (kind.kind === 'deleted') await finishDeletion(disk, directory, name, names);
-    if (kind.kind === 'future') directory.futures.push(name);
-    if (kind.kind !== 'partition' || !topicIds.has(name)) continue;
-    const topicId = topicIds.get(name);
-    if (topicId === undefined) {
-      const path = await directory.rename(name, 'stray');
-      unidentified.push(name);
-      options.logger.error({ path }, 'quarantined a partition directory without a usable topic id');
-      continue;
-    }
-    const { topic, partition } = kind;
-    pending.push({ topic, partition, topicId, config: options.defaultConfig });
-  }
-  const { hadProofs } = directory;
-  // A directory with neither a manifest nor a proof comes from an early release.
-  const hasLostManifest = hadProofs === false && [...listings.values()].some((files) => files.some(isProofFile));
-  const adoptsFiles = hadProofs ? undefined : hasLostManifest ? 'unproven' : 'all';
-  await forEachConcurrently(pending, async (wanted) => {
-    const files = listings.get(partitionDirectoryName(wanted.topic, wanted.partition));
-    const log = await registry.open(directory, wanted, {
-      isNew: false,
-      files,
-      adoptsFiles,
-      journal: directory.journal,
+  await convertDirectory({ disk, random: runtime.random, logger }, directory, listings);
+  const states = new Map<string, StateFile>();
+  const unidentified: string[] = [];
+  try {
+    await forEachConcurrently(listings, async ([name, files]) => {
+      const path = `${directory.path}/${name}`;
+      const state = await stateOf(registry.diskOf(path), directory, name, options);
+      if (state !== undefined) states.set(name, state);
+      // A creation that was interrupted before its sync has left no batch.
+      else if (!directory.expected.entryOf(name) && !(await hasBatches(disk, path, files))) await disk.remove(path);
+      else {
+        const quarantined = await directory.rename(name, 'stray');
+        unidentified.push(name);
+        logger.error({ path: quarantined }, 'quarantined a partition directory without a usable topic id');
+      }
     });
-    if (directory.mayLackProofs && log.unprovenFrom !== undefined) await ignoreShortage(log.acceptSegments());
-  });
+    if (directory.cleanShutdown === undefined) await replay(directory, [...states.values()], options);
+    await forEachConcurrently(
+      names.filter((name) => states.has(name)),
+      async (name) => {
+        const [state, files] = [states.get(name) as StateFile, listings.get(name) as string[]];
+        const listed = directory.expected.entryFor(state.facts);
+        if (state.sequence === 0 || state.sequence < (listed?.sequence ?? 0)) lostState(state, listed, files);
+        const wasCleanShutdown = directory.cleanShutdown !== undefined && !directory.incoming.has(name);
+        await registry.open(directory, state, options.defaultConfig, { files, wasCleanShutdown });
+        states.delete(name);
+      },
+    );
+  } finally {
+    for (const state of states.values()) await state.close();
+  }
   await directory.journal.start();
-  await ignoreShortage(directory.correctLogStarts());
-  await directory.expected.compare(directory.logs, [...unidentified, ...directory.namesWithRecords]);
+  await directory.expected.compare(directory.logs, unidentified);
+}
+
+/** Without a state of this partition, the result is an empty one, if the manifest has the topic id. */
+async function stateOf(
+  disk: Disk,
+  directory: LogDirectory,
+  name: string,
+  { runtime }: LoaderOptions,
+): Promise<StateFile | undefined> {
+  const path = `${directory.path}/${name}`;
+  const { topic, partition } = classifyName(name) as PartitionName;
+  const state = await StateFile.read(disk, path);
+  if (state?.facts.topic === topic && state.facts.partition === partition) {
+    state.assumeSynced(directory.expected.entryFor(state.facts)?.sequence ?? 0);
+    return state;
+  }
+  const { topicId } = directory.expected.entryOf(name) ?? {};
+  return topicId === undefined
+    ? undefined
+    : StateFile.create(disk, path, emptyFacts({ topic, partition, topicId }, newLeaseId(runtime.random)));
+}
+
+async function replay(directory: LogDirectory, states: readonly StateFile[], options: LoaderOptions): Promise<void> {
+  const records = new Map(states.map((state): [StateFile, Uint8Array[]] => [state, []]));
+  const otherHistories = new Map<StateFile, string>();
+  await replayJournal(
+    { disk: options.runtime.disk, logger: options.logger },
+    directory.path,
+    states.map((state) => ({
+      directory: state.directory,
+      lease: state.facts.lease,
+      recoveryPoint: state.facts.recoveryPoint,
+      onOtherHistory: (segment) => void otherHistories.set(state, segment),
+      onOtherEntry: ({ position, bytes }) => {
+        if (position === stateRecordPosition) records.get(state)?.push(Buffer.from(bytes));
+      },
+    })),
+  );
+  for (const [state, ofLog] of records) state.replay(ofLog);
+  for (const [state, segment] of otherHistories) {
+    // Such a log may look more recent than the others. Recovery keeps damage that lies beyond the end of a log.
+    const reason = `${segment} has other batches than those that the journal continues`;
+    if (!state.facts.damage?.isStateLost)
+      await state.save({ damage: { offset: Number.MAX_SAFE_INTEGER, file: state.directory, position: 0, reason } });
+  }
 }
 
 async function listIfDirectory(disk: Disk, path: string): Promise<string[] | undefined> {
@@ -92,59 +120,10 @@ async function listIfDirectory(disk: Disk, path: string): Promise<string[] | und
   }
 }
 
-/** Adds the names of the files that the replay creates to `files`. */
-function replayTargetOf(disk: Disk, dataDirectory: LogDirectory, name: string, files: string[]): ReplayTarget {
-  const { topic, partition } = classifyName(name) as PartitionName;
-  const directory = `${dataDirectory.path}/${name}`;
-  return {
-    directory,
-    files,
-    recoveryPoint: dataDirectory.recoveryPointOf(topic, partition),
-    onOtherHistory: async (segment) => {
-      await markOtherHistory(disk, directory, segment);
-      files.push(damageMarkFile);
-    },
-    onEpoch: (start) => restoreEpochMark(disk, directory, files, start),
-  };
-}
-
-async function restoreEpochMark(disk: Disk, directory: string, files: string[], start: EpochStart): Promise<void> {
-  const mark = epochMarkOf(start);
-  if (files.includes(mark)) return;
-  files.push(mark);
-  try {
-    await (await disk.open(`${directory}/${mark}`, { create: true })).close();
-  } catch (error) {
-    if (!isDiskShortage(error)) throw error;
-    // The broker must start on a full disk. A checkpoint without its checksum rejects no batch after a further crash.
-    for (const name of files) if (name.endsWith(checksumSuffix)) await disk.remove(`${directory}/${name}`);
+async function hasBatches(disk: Disk, path: string, files: readonly string[]): Promise<boolean> {
+  for (const name of files) {
+    const baseOffset = baseOffsetOf(name);
+    if (baseOffset !== undefined && (baseOffset > 0 || (await disk.stat(`${path}/${name}`))?.size)) return true;
   }
-}
-
-/** Such a log may look more recent than the others. Recovery keeps damage that lies beyond the end of a log. */
-function markOtherHistory(disk: Disk, directory: string, segment: string): Promise<void> {
-  const reason = `${segment} has other batches than those that the journal continues`;
-  return writeDamageMark(disk, directory, { offset: Number.MAX_SAFE_INTEGER, file: directory, position: 0, reason });
-}
-
-/** After an interrupted deletion the checkpoints may still name the partition, which would make it look lost. */
-async function finishDeletion(
-  disk: Disk,
-  directory: LogDirectory,
-  deletedName: string,
-  names: readonly string[],
-): Promise<void> {
-  const name = deletedName.slice(0, deletedName.lastIndexOf('.'));
-  const kind = classifyName(name);
-  if (kind.kind === 'partition' && !names.includes(name) && directory.expected.entryOf(name) === undefined) {
-    await ignoreFullDisk(directory.forget(kind.topic, kind.partition));
-  }
-  await disk.remove(`${directory.path}/${deletedName}`);
-}
-
-/** A creation that was interrupted before its sync leaves no record, and possibly no readable topic id. */
-async function isUnfinishedCreation(disk: Disk, path: string, files: readonly string[]): Promise<boolean> {
-  const segment = segmentName(0) + logSuffix;
-  if (!files.every((name) => name === segment || name === partitionMetadataFile || name.endsWith('.tmp'))) return false;
-  return !(await disk.stat(`${path}/${segment}`))?.size && (await readTopicId(disk, path)) === undefined;
+  return false;
 }

@@ -132,7 +132,7 @@ describe('the clean shutdown marker', () => {
   test('is not written when a log could not be flushed (row 59)', async () => {
     const world = new LogWorld('unflushed');
     const log = await world.open();
-    await world.complete(log.leaderEpochs.assign(0, 0));
+    await world.complete(log.assignEpoch(0, 0));
     log.appendAsLeader(batch(1), 0, 0);
     world.node.disk.failSyncs('.log');
     await world.complete(world.manager.close(1));
@@ -143,7 +143,7 @@ describe('the clean shutdown marker', () => {
   test('row 60: the recovery point never exceeds what was synced, even during appends', async () => {
     const world = new LogWorld('recovery-point');
     const log = await world.open();
-    await world.complete(log.leaderEpochs.assign(0, 0));
+    await world.complete(log.assignEpoch(0, 0));
     log.appendAsLeader(batch(5), 0, 0);
     const checkpoint = world.manager.checkpoint();
     log.appendAsLeader(batch(5), 0, 0);
@@ -159,7 +159,7 @@ describe('offset checkpoints', () => {
     async (file) => {
       const world = new LogWorld('garbled');
       const log = await world.open();
-      await world.complete(log.leaderEpochs.assign(0, 0));
+      await world.complete(log.assignEpoch(0, 0));
       log.appendAsLeader(batch(5), 0, 0);
       await world.complete(world.manager.close(1));
       const garbled = Buffer.from('0\n1\nt\u00ffpic 0 5\n', 'latin1');
@@ -174,7 +174,7 @@ describe('offset checkpoints', () => {
 test('row 64: a wrong log start offset is logged with the one that is used instead, and corrected on disk', async () => {
   const world = new LogWorld('said and used');
   const log = await world.open();
-  await world.complete(log.leaderEpochs.assign(0, 0));
+  await world.complete(log.assignEpoch(0, 0));
   for (let i = 0; i < 60; i++) log.appendAsLeader(batch(3), 0, 0);
   await world.complete(log.lifecycle.deleteRecordsBefore(permit, 50));
   await world.complete(world.manager.close(1));
@@ -195,7 +195,7 @@ describe('partition directories', () => {
   test('row 18: one with another topic id is quarantined, not appended to and not deleted', async () => {
     const world = new LogWorld('recycled');
     const log = await world.open();
-    await world.complete(log.leaderEpochs.assign(0, 0));
+    await world.complete(log.assignEpoch(0, 0));
     log.appendAsLeader(batch(3), 0, 0);
     const recreated = await world.log('topic', otherId);
     expect([recreated.logStartOffset, recreated.logEndOffset]).toEqual([0, 0]);
@@ -213,7 +213,7 @@ describe('partition directories', () => {
   async function writtenWithoutMark(seed: string): Promise<LogWorld> {
     const world = new LogWorld(seed);
     const log = await world.open();
-    await world.complete(log.leaderEpochs.assign(0, 0));
+    await world.complete(log.assignEpoch(0, 0));
     log.appendAsLeader(batch(3), 0, 0);
     await world.complete(world.manager.close(1));
     world.node.crash();
@@ -280,7 +280,7 @@ describe('partition directories', () => {
     for (let stopAt = 0; stopAt < 40; stopAt++) {
       const world = new LogWorld(`delete-${stopAt}`);
       const log = await world.open();
-      await world.complete(log.leaderEpochs.assign(0, 0));
+      await world.complete(log.assignEpoch(0, 0));
       log.appendAsLeader(batch(3), 0, 0);
       await world.complete(log.flush());
       const start = world.simulation.eventCount;

@@ -6,7 +6,6 @@ import { DirectoryStartup } from './directories/directory-startup.ts';
 import { LogMover } from './directories/log-mover.ts';
 import type { MissingLog } from './expected-logs.ts';
 import { type PartitionName, partitionDirectoryName } from './files/partition-directory.ts';
-import { isCorruptCopy } from './files/topic-identity.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { StorageError } from './log-errors.ts';
 import { LogLifecycle, succeeds } from './log-lifecycle.ts';
@@ -17,8 +16,6 @@ import type { PartitionLog } from './partition-log.ts';
 import type { RemovalPermit } from './removal-permit.ts';
 import { ignoreShortage, isShortage } from './shortage.ts';
 
-/** The delay between rolling a segment and writing the recovery points. It lets many logs share one write. */
-const earlyCheckpointDelayMs = 1_000;
 /** The number of idle logs whose files one checkpoint checks. Such logs take turns. */
 const idleChecksMax = 500;
 /** The pause between the syncs of a checkpoint, which leaves the device to the syncs that producers wait for. */
@@ -30,7 +27,7 @@ const noIntactPart: IntactPart = { endOffset: 0, leaderEpoch: -1, beyondRecovery
 /**
  * Manages the logs in all data directories of a broker: startup and shutdown, the periodic checkpoint, retention and
  * compaction tasks, and the order of creations and deletions. Every partition directory belongs to one topic id. A
- * directory whose topic id is missing, unreadable or different from the cluster's is quarantined: it is renamed to
+ * directory whose topic id is unknown or different from the cluster's is quarantined: it is renamed to
  * `…-stray` and never deleted (rows 18, 58).
  */
 export class LogManager {
@@ -47,10 +44,6 @@ export class LogManager {
   readonly #changes = new Map<string, Promise<unknown>>();
   readonly #cleaner: LogCleaner | undefined;
   #timers: Timer[] = [];
-  /** Set while a checkpoint that `#checkpointSoon` requested has not started yet. */
-  #earlyTimer: Timer | undefined;
-  /** The last write that `#earlyTimer` started. */
-  #earlyCheckpoint: Promise<unknown> = Promise.resolve();
   /** For each directory, the position of the next log whose turn it is. See `idleChecksMax`. */
   readonly #nextIdleChecks = new Map<LogDirectory, number>();
   #directoryId = '';
@@ -58,17 +51,14 @@ export class LogManager {
 
   private constructor(options: LogManagerOptions) {
     this.#options = options;
-    const registry: LogRegistry = new LogRegistry(
-      {
-        ...options,
-        onFailure: (log, error) => this.directories.failed(error, log && registry.dataDirectoryOf(log) && log),
-      },
-      () => this.#checkpointSoon(),
-    );
+    const registry: LogRegistry = new LogRegistry({
+      ...options,
+      onFailure: (log, error) => this.directories.failed(error, log && registry.dataDirectoryOf(log) && log),
+    });
     const directories = new DataDirectories(options, registry);
     this.#registry = registry;
     this.directories = directories;
-    this.#lifecycle = new LogLifecycle(registry, options.runtime.disk, options.logger);
+    this.#lifecycle = new LogLifecycle(registry, options.runtime, options.logger);
     this.#startup = new DirectoryStartup({ options, registry, directories, lifecycle: this.#lifecycle });
     this.mover = new LogMover(options, registry, directories, (of, work) => this.#change(of, work));
     const { runtime, logger, highWatermarkOf, gate, cleaner: settings } = options;
@@ -81,7 +71,6 @@ export class LogManager {
         highWatermarkOf,
         permitOf: (log) => gate()?.compactionOf(log),
         logs: () => this.#registry.logs,
-        checkpointOf: (log) => this.#registry.dataDirectoryOf(log),
       });
   }
 
@@ -218,8 +207,7 @@ export class LogManager {
         await this.#registry.dataDirectoryOf(existing)?.expected.confirm(existing);
         return existing;
       }
-      const known = this.#registry.findByName(wanted).find(({ topicId }) => isCorruptCopy(topicId, wanted.topicId));
-      const log = await (known === undefined ? this.#create(wanted) : this.#lifecycle.correctTopicId(known, wanted));
+      const log = await this.#create(wanted);
       await this.#registry.dataDirectoryOf(log)?.expected.confirm(log);
       // Logs that were damaged at startup are reported with the registration instead.
       if (log.damage !== undefined) this.#options.onDamage?.(log, log.damage);
@@ -278,12 +266,6 @@ export class LogManager {
     });
   }
 
-  /** The offset that the log has reached, even if its end is lost. */
-  knownEndOf(log: PartitionLog): number {
-    const recoveryPoint = this.#registry.dataDirectoryOf(log)?.recoveryPointOf(log.topic, log.partition) ?? 0;
-    return Math.max(recoveryPoint, log.logEndOffset);
-  }
-
   /** Flushes all logs and writes recovery points and high watermarks. Failures are reported through `onFailure`. */
   async checkpoint(): Promise<void> {
     await Promise.all(this.directories.online.map((directory) => this.#checkpoint(directory)));
@@ -293,7 +275,7 @@ export class LogManager {
     await directory.journal.around(() => this.#checkAndFlush(directory));
     if (this.#isClosed) return;
     await this.#report(async () => {
-      await directory.checkpointRecoveryPoints();
+      await directory.expected.update(directory.logs);
       await directory.checkpointHighWatermarks(this.#options.highWatermarkOf);
       await this.#startup.saveSet(directory);
     });
@@ -311,8 +293,8 @@ export class LogManager {
       if (!hasTurn && log.isIdle) continue;
       await log.lifecycle.releaseIdle().catch(() => {});
       await log.lifecycle.checkFiles().catch(() => {});
-      if (log.state.kind !== 'open' || log.isSynced) continue;
-      await log.flush().catch(() => {});
+      if (log.state.kind !== 'open' || log.isCheckpointed) continue;
+      await log.checkpoint().catch(() => {});
       if (i < logs.length - 1) await sleep(runtime.timers, pauseMs);
     }
   }
@@ -348,7 +330,6 @@ export class LogManager {
       const isDrained = await succeeds(() => directory.journal.drain());
       const isFlushed = await succeeds(async () => {
         await forEachConcurrently(directory.logs, (log) => log.flushBeforeClose());
-        await directory.checkpointRecoveryPoints();
         await directory.checkpointHighWatermarks(this.#options.highWatermarkOf);
       });
       const isIntact = [...directory.logs].every((log) => log.state.kind === 'open');
@@ -357,9 +338,8 @@ export class LogManager {
         if (!(await succeeds(() => log.close()))) isClosed = false;
       });
       if (this.directories.at(directory.path) === undefined) return;
-      // The next start would report a marker file without the journal as damage.
-      const isUnused = isDrained && ![...directory.logs].some((log) => log.hasJournalMark);
-      const isEmpty = isUnused && (await succeeds(() => directory.journal.remove()));
+      const isListed = await succeeds(() => directory.expected.update(directory.logs));
+      const isEmpty = isDrained && isListed && (await succeeds(() => directory.journal.remove()));
       await directory.close(isEmpty && isFlushed && isIntact && isClosed ? { brokerEpoch } : undefined);
     });
   }
@@ -372,21 +352,6 @@ export class LogManager {
       for (const log of directory.logs) await log.abandon().catch(() => {});
       await directory.close(undefined);
     }
-  }
-
-  /**
-   * Schedules an early checkpoint. Once the recovery point lies in the last segment, recovery can detect the loss of
-   * that segment.
-   */
-  #checkpointSoon(): void {
-    if (this.#isClosed) return;
-    this.#earlyTimer ??= this.#options.runtime.timers.after(earlyCheckpointDelayMs, () => {
-      this.#earlyTimer = undefined;
-      const writes = this.directories.online.map((directory) =>
-        this.#report(() => directory.checkpointRecoveryPoints()),
-      );
-      this.#earlyCheckpoint = Promise.all(writes);
-    });
   }
 
   /** Runs `work` after all earlier creations and deletions of the same partition. */
@@ -446,10 +411,8 @@ export class LogManager {
   async #stop(): Promise<void> {
     this.#isClosed = true;
     for (const timer of this.#timers) timer.cancel();
-    this.#earlyTimer?.cancel();
     await this.mover.stop();
     await this.#cleaner?.stop();
-    await this.#earlyCheckpoint;
     await Promise.all(this.#changes.values());
   }
 }

@@ -90,7 +90,7 @@ async function openLog(seed: number, memory: LogMemory, segmentBytes = 2 ** 30) 
     producerIdExpirationMs: minute,
   }));
   const log = await world.open();
-  await world.complete(log.leaderEpochs.assign(0, 0));
+  await world.complete(log.assignEpoch(0, 0));
   return { world, log };
 }
 

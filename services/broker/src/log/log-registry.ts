@@ -1,12 +1,13 @@
+import type { Disk } from '@naru/runtime';
 import { MovableDirectory } from './directories/movable-directory.ts';
-import type { FileProofsOptions } from './files/file-proofs.ts';
-import { incomingMarkFile, type PartitionName, partitionDirectoryName } from './files/partition-directory.ts';
-import type { Journal } from './journal/journal.ts';
+import { type PartitionName, partitionDirectoryName } from './files/partition-directory.ts';
+import type { LogConfig } from './log-config.ts';
 import type { LogDirectory } from './log-directory.ts';
-import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
+import type { LogManagerOptions } from './log-manager-options.ts';
 import { TailBudget } from './log-tail.ts';
-import { type LogCheckpoints, PartitionLog } from './partition-log.ts';
+import { PartitionLog } from './partition-log.ts';
 import { DeferralBudget } from './segment/deferral-budget.ts';
+import type { StateFile } from './state/state-file.ts';
 
 type LogRegistryOptions = Pick<
   LogManagerOptions,
@@ -15,7 +16,6 @@ type LogRegistryOptions = Pick<
 
 /** The open logs of a broker. A log is in all of `#logs`, `#dataDirectoryOf` and `LogDirectory.logs`, or in none. */
 export class LogRegistry {
-  readonly onCheckpointDue: () => void;
   readonly #options: LogRegistryOptions;
   readonly #tailBudget: TailBudget;
   readonly #deferrals: DeferralBudget;
@@ -24,17 +24,10 @@ export class LogRegistry {
   /** Keyed by the name of the partition directory. Each data directory can have a log with that name. */
   readonly #byName = new Map<string, readonly PartitionLog[]>();
   readonly #dataDirectoryOf = new Map<PartitionLog, LogDirectory>();
-  /** Follows a log that moves to another data directory. */
-  readonly #checkpoints: LogCheckpoints = {
-    recoveryPointLowered: async (log, offset) => this.dataDirectoryOf(log)?.recoveryPointLowered(log, offset),
-    logStartMoved: async (log, offset) => this.dataDirectoryOf(log)?.logStartMoved(log, offset),
-    marksChanged: async (log) => this.dataDirectoryOf(log)?.marksChanged(log),
-  };
   readonly #findDataDirectory = (log: PartitionLog): LogDirectory | undefined => this.dataDirectoryOf(log);
 
-  constructor(options: LogRegistryOptions, onCheckpointDue: () => void) {
+  constructor(options: LogRegistryOptions) {
     this.#options = options;
-    this.onCheckpointDue = onCheckpointDue;
     this.#tailBudget = new TailBudget(options.tailBytesMax, options.memory);
     this.#deferrals = new DeferralBudget(options.deferredBytesMax ?? options.tailBytesMax);
   }
@@ -60,61 +53,49 @@ export class LogRegistry {
     return this.#dataDirectoryOf.get(log);
   }
 
-  /** Recovers the log and registers it. See `PartitionLog.open` for `files` and `journal`. */
+  /** The disk as the log in this partition directory uses it. */
+  diskOf(directory: string): Disk {
+    const { runtime, several } = this.#options;
+    return several === undefined ? runtime.disk : new MovableDirectory(runtime.disk, directory);
+  }
+
+  /** Recovers the log and registers it. See `PartitionLog.open` for `files`. */
   async open(
     dataDirectory: LogDirectory,
-    wanted: NewLog,
-    options: {
-      readonly isNew: boolean;
-      readonly files?: readonly string[] | undefined;
-      readonly adoptsFiles?: FileProofsOptions['adoptsFiles'];
-      readonly journal?: Journal;
-    },
+    state: StateFile,
+    config: LogConfig,
+    {
+      files,
+      wasCleanShutdown = false,
+    }: { readonly files?: readonly string[]; readonly wasCleanShutdown?: boolean } = {},
   ): Promise<PartitionLog> {
     const { runtime, logger, onFailure, onDamage, several } = this.#options;
-    const { topic, partition } = wanted;
-    const name = partitionDirectoryName(topic, partition);
-    const directory = `${dataDirectory.path}/${name}`;
-    const entry = dataDirectory.expected.entryOf(name);
     // Until the log is open, the caller finds its damage in `log.damage`, and a failure is thrown.
     let isOpen = false;
     const log: PartitionLog = await PartitionLog.open(
       {
-        topic,
-        partition,
-        topicId: wanted.topicId,
-        config: wanted.config,
-        disk: several === undefined ? runtime.disk : new MovableDirectory(runtime.disk, directory),
+        state,
+        config,
+        disk: state.disk,
+        directory: state.directory,
         clock: runtime.clock,
         timers: runtime.timers,
-        logger: logger.child({ partition: name }),
-        directory,
-        recoveryPoint: options.isNew ? 0 : dataDirectory.recoveryPointOf(topic, partition),
-        isRecoveryPointLost: !options.isNew && dataDirectory.areRecoveryPointsLost,
-        isRecoveryPointUnchecked: !options.isNew && !dataDirectory.areRecoveryPointsChecked,
-        logStartOffset: options.isNew ? 0 : dataDirectory.logStartOf(topic, partition),
-        isLogStartChecked: dataDirectory.areLogStartsChecked,
-        listed: (entry?.topicId ?? wanted.topicId) === wanted.topicId ? entry : undefined,
-        committedOffset: dataDirectory.committedOffsetOf(topic, partition),
-        wasCleanShutdown: dataDirectory.cleanShutdown !== undefined && !options.files?.includes(incomingMarkFile),
-        adoptsFiles: options.adoptsFiles,
+        random: runtime.random,
+        logger: logger.child({ partition: partitionDirectoryName(state.facts.topic, state.facts.partition) }),
+        wasCleanShutdown,
         memory: this.#options.memory,
         tailBudget: this.#tailBudget,
         deferrals: this.#deferrals,
-        checkpoints: several === undefined ? dataDirectory : this.#checkpoints,
         dataDirectoryOf: this.#findDataDirectory,
-        onCheckpointDue: this.onCheckpointDue,
         onFailure: (error) => isOpen && onFailure(log, error),
         onDamage: (damage) => isOpen && onDamage?.(log, damage),
       },
-      options.files,
-      options.journal,
+      files,
     );
     isOpen = true;
     // The directory may have failed since the last call of the recovery.
     several?.guards.find(({ path }) => path === dataDirectory.path)?.assertOnline();
     this.add(log, dataDirectory);
-    dataDirectory.compareLogStart(log);
     return log;
   }
 

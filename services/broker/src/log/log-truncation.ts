@@ -2,13 +2,11 @@ import type { Clock } from '@naru/runtime';
 import { StorageError } from './log-errors.ts';
 import type { LogParts } from './log-parts.ts';
 import type { Segment, TruncationPlan } from './segment/segment.ts';
+import { fitState } from './segment/segment-list.ts';
+import type { LogChange } from './state/facts.ts';
 
 export interface LogTruncationParts extends LogParts {
   readonly clock: Clock;
-  readonly checkpoints: {
-    recoveryPointLowered(offset: number): Promise<void>;
-    logStartMoved(offset: number): Promise<void>;
-  };
   readonly addSegment: (baseOffset: number) => void;
 }
 
@@ -23,9 +21,9 @@ export class LogTruncation {
     this.#parts = parts;
   }
 
-  /** Removes the records from `offset` onwards. The caller has already removed the leader epochs above `offset`. */
+  /** Removes the records from `offset` onwards. */
   async truncateData(offset: number): Promise<void> {
-    const { bounds, segments, health, producers, checkpoints } = this.#parts;
+    const { bounds, segments, health, producers, state } = this.#parts;
     const target = Math.min(offset, bounds.logEndOffset, health.damage?.offset ?? offset);
     // Invalid bytes after the last batch of a segment have the offset at which the next segment starts.
     const damaged = segments.sealed().find((each) => each.path('.log') === health.damage?.file);
@@ -33,21 +31,30 @@ export class LogTruncation {
     const plan = await this.#plan(segment, target);
     // The batch at the truncation point starts below the log start offset, so no readable record is left (L3).
     if (plan.offset < bounds.logStartOffset) return this.truncateFully(bounds.logStartOffset);
-    await this.#parts.endLease();
-    await checkpoints.recoveryPointLowered(plan.offset);
-    await producers.removeAbove(plan.offset);
     await this.#parts.aborted.removeFrom(segment);
+    await this.#announce(plan.offset);
+    await producers.removeAbove(plan.offset);
     this.#lowerEnd(plan.offset);
     await segments.removeAfter(segment);
     segment.truncate(plan);
     await segment.sync();
+    fitState(state, segments.snapshot());
+    if (state.facts.startOffset !== bounds.logStartOffset) state.note({ startOffset: bounds.logStartOffset });
     await health.repaired();
     await this.#rebuildProducers();
     await this.#parts.aborted.open();
   }
 
+  /** Records that the log may end anywhere from `offset` on. Its other facts change when the segments have changed. */
+  #announce(offset: number, change?: LogChange): Promise<void> {
+    const { recoveryPoint, cleanedTo = 0 } = this.#parts.state.facts;
+    // New records are not cleaned yet. Otherwise a tombstone could be removed before the records that it deletes.
+    const cleaning = cleanedTo > offset && { cleanedTo: offset };
+    return this.#parts.endLease({ ...change, ...cleaning, recoveryPoint: Math.min(recoveryPoint, offset) });
+  }
+
   /**
-   * Removes the deferred appends. No segment file changes and no checkpoint is too high, so this needs no disk space,
+   * Removes the deferred appends. No segment file changes and the recovery point is below them, so this needs no disk space,
    * and a crash at any step leaves what a killed process would have left before.
    */
   async discardDeferred(): Promise<void> {
@@ -82,6 +89,7 @@ export class LogTruncation {
     bounds.logEndOffset = offset;
     bounds.flushedOffset = Math.min(bounds.flushedOffset, offset);
     bounds.syncedOffset = Math.min(bounds.syncedOffset, offset);
+    bounds.gapsEnd = Math.min(bounds.gapsEnd, offset);
     tail.truncateTo(offset);
     leaderEpochs.truncateFromEnd(offset);
   }
@@ -93,25 +101,25 @@ export class LogTruncation {
   }
 
   async truncateFully(offset: number): Promise<void> {
-    const { bounds, segments, leaderEpochs, producers, checkpoints, endLease } = this.#parts;
-    await endLease();
-    await checkpoints.recoveryPointLowered(Math.min(offset, bounds.logStartOffset));
-    // The new log start offset is saved before the files are removed. Segments below it that reappear after a crash
-    // then count as deleted, and a log without files does not start above it.
-    if (offset !== bounds.logStartOffset) await checkpoints.logStartMoved(offset);
+    const { bounds, segments, leaderEpochs, producers, state } = this.#parts;
+    await this.#parts.aborted.removeFrom(segments.snapshot()[0] as Segment);
+    // A later start is saved first, so that segments that remain after a crash count as deleted.
+    const startOffset = Math.max(offset, state.facts.startOffset);
+    await this.#announce(Math.min(offset, bounds.logStartOffset), { startOffset });
     this.#parts.tail.clear();
     bounds.truncations++;
     bounds.logStartOffset = offset;
     bounds.logEndOffset = offset;
     bounds.flushedOffset = offset;
     bounds.syncedOffset = offset;
-    leaderEpochs.clear();
+    bounds.gapsEnd = 0;
     await producers.clear();
-    await this.#parts.aborted.removeFrom(segments.snapshot()[0] as Segment);
     await segments.removeFrom(0);
+    leaderEpochs.clear();
+    fitState(state, []);
+    await state.save({ startOffset: offset, recoveryPoint: offset });
     this.#parts.addSegment(offset);
     await segments.sync();
-    await leaderEpochs.persist();
     await this.#parts.health.repaired();
   }
 }

@@ -62,6 +62,10 @@ export interface LogDamage {
    * because a power loss can lose an earlier write and keep a later one. If this is not set, synced records are lost.
    */
   readonly beyondRecoveryPoint?: true;
+  /** The batches of `file` are valid, but not those that the state describes. */
+  readonly isForeign?: true;
+  /** The state was missing, corrupt or outdated, so nothing vouches for the segments. */
+  readonly isStateLost?: true;
 }
 
 /** The intact part of a damaged log, as it is published to the cluster. */

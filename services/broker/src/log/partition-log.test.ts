@@ -8,7 +8,7 @@ describe('append', () => {
   test('a leader sets offsets and its epoch in place and changes no other byte', async () => {
     const world = new LogWorld('append');
     const log = await world.open();
-    await world.complete(log.leaderEpochs.assign(3, 0));
+    await world.complete(log.assignEpoch(3, 0));
     const two = Buffer.concat([batch(2), batch(3)]);
     expect(log.appendAsLeader(two, 3, 0)).toEqual({ baseOffset: 0, lastOffset: 4, logAppendTimeMs: -1 });
     expect(log.appendAsLeader(batch(1), 3, 0)).toEqual({ baseOffset: 5, lastOffset: 5, logAppendTimeMs: -1 });
@@ -23,7 +23,7 @@ describe('append', () => {
   test('LogAppendTime sets the timestamps and updates the CRC', async () => {
     const world = new LogWorld('time', { ...smallConfig, 'message.timestamp.type': 'LogAppendTime' });
     const log = await world.open();
-    await world.complete(log.leaderEpochs.assign(0, 0));
+    await world.complete(log.assignEpoch(0, 0));
     expect(log.appendAsLeader(batch(2), 0, 777).logAppendTimeMs).toBe(777);
     const bytes = await readAll(world, log);
     expect(validateBatch(bytes, 0, { maxBatchBytes: 10_000, source: 'log' })).toMatchObject({
@@ -56,7 +56,7 @@ describe('append', () => {
   test('a full disk rejects the append, leaves the log unchanged and is not a permanent failure', async () => {
     const world = new LogWorld('full');
     const log = await world.open();
-    await world.complete(log.leaderEpochs.assign(0, 0));
+    await world.complete(log.assignEpoch(0, 0));
     log.appendAsLeader(batch(2), 0, 0);
     world.node.disk.fillUpAfter(10);
     expect(() => log.appendAsLeader(batch(2), 0, 0)).toThrow(expect.objectContaining({ code: 'full' }));
@@ -125,7 +125,7 @@ describe('flush', () => {
   test('one sync serves all calls that came before it started', async () => {
     const world = new LogWorld('group');
     const log = await world.open();
-    await world.complete(log.leaderEpochs.assign(0, 0));
+    await world.complete(log.assignEpoch(0, 0));
     log.appendAsLeader(batch(1), 0, 0);
     const first = log.flush();
     expect(log.flush()).toBe(first);
@@ -137,7 +137,7 @@ describe('flush', () => {
   test('a sync does not make an append durable that came after its start', async () => {
     const world = new LogWorld('late');
     const log = await world.open();
-    await world.complete(log.leaderEpochs.assign(0, 0));
+    await world.complete(log.assignEpoch(0, 0));
     // The first sync of a segment starts later, because it replaces the proof.
     log.appendAsLeader(batch(1), 0, 0);
     await world.complete(log.flush());
@@ -157,7 +157,7 @@ describe('flush', () => {
   test('row 56: a failed sync is final for waiting and for later calls', async () => {
     const world = new LogWorld('eio');
     const log = await world.open();
-    await world.complete(log.leaderEpochs.assign(0, 0));
+    await world.complete(log.assignEpoch(0, 0));
     log.appendAsLeader(batch(1), 0, 0);
     world.node.disk.failSyncs('.log');
     const waiters = [log.flush(), log.flush()];
@@ -233,7 +233,7 @@ describe('truncation', () => {
     expect(log.logEndOffset).toBeLessThanOrEqual(11);
     const after = await readAll(world, log);
     expect(before.subarray(0, after.length).equals(after)).toBe(true);
-    await world.complete(log.leaderEpochs.assign(9, log.logEndOffset));
+    await world.complete(log.assignEpoch(9, log.logEndOffset));
     log.appendAsLeader(batch(4), 9, 0);
     await world.complete(log.flush());
     world.node.losePower();
@@ -245,7 +245,7 @@ describe('truncation', () => {
   test('row 17, KAFKA-10706: also truncates the epochs when it removes no records', async () => {
     const { world, log } = await filled('no-data', 3);
     const end = log.logEndOffset;
-    await world.complete(log.leaderEpochs.assign(7, end));
+    await world.complete(log.assignEpoch(7, end));
     expect(log.latestEpoch).toBe(7);
     await world.complete(log.lifecycle.truncateTo(permit, end));
     expect(log.latestEpoch).toBe(0);
@@ -268,7 +268,7 @@ describe('time', () => {
   test('L8: the offset for a timestamp is the one that a linear scan finds', async () => {
     const world = new LogWorld('times');
     const log = await world.open();
-    await world.complete(log.leaderEpochs.assign(0, 0));
+    await world.complete(log.assignEpoch(0, 0));
     const records: { offset: number; timestampMs: number }[] = [];
     for (let i = 0; i < 60; i++) {
       const timestampMs = 1_000 + ((i * 37) % 50) * 10;
@@ -313,7 +313,7 @@ describe('retention', () => {
   test('row 64: a corrupt time index does not expire a segment', async () => {
     const world = new LogWorld('bad time index');
     let log = await world.open();
-    await world.complete(log.leaderEpochs.assign(0, 0));
+    await world.complete(log.assignEpoch(0, 0));
     for (let i = 0; i < 30; i++) log.appendAsLeader(batch(3, { timestampMs: 100_000 }), 0, 0);
     await world.complete(world.manager.close(1));
     world.node.crash();
@@ -347,7 +347,7 @@ describe('retention', () => {
 async function filled(seed: string, batches: number) {
   const world = new LogWorld(seed);
   const log = await world.open();
-  await world.complete(log.leaderEpochs.assign(0, 0));
+  await world.complete(log.assignEpoch(0, 0));
   const appended: Uint8Array[] = [];
   for (let i = 0; i < batches; i++) {
     const bytes = batch(3);
@@ -362,9 +362,9 @@ async function twoLogs(seed: string) {
   const world = new LogWorld(seed);
   await world.start();
   const leader = await world.log('leader', 'BBBBBBBBBBBBBBBBBBBBBB');
-  await world.complete(leader.leaderEpochs.assign(1, 0));
+  await world.complete(leader.assignEpoch(1, 0));
   leader.appendAsLeader(batch(2), 1, 0);
-  await world.complete(leader.leaderEpochs.assign(4, 2));
+  await world.complete(leader.assignEpoch(4, 2));
   leader.appendAsLeader(batch(3), 4, 0);
   const bytes = await readAll(world, leader);
   return { world, log: await world.log(), bytes, second: await readAll(world, leader, 2) };

@@ -1,10 +1,9 @@
 import { batchLayout, readInt32 } from '@naru/record';
-import { assert, type Disk, type DiskError, type Slots, type Timers } from '@naru/runtime';
+import { assert, type Disk, type DiskError, isDiskShortage, type Random, type Slots, type Timers } from '@naru/runtime';
 import { currentPath } from './directories/movable-directory.ts';
 import type { ScanBudget } from './earlier/understated-batches.ts';
-import type { FileProofs } from './files/file-proofs.ts';
 import type { ManifestEntry } from './files/log-manifest.ts';
-import { FollowerAppender } from './follower-appender.ts';
+import { type AppendKind, FollowerAppender } from './follower-appender.ts';
 import { GroupCommit } from './group-commit.ts';
 import type { Journal } from './journal/journal.ts';
 import { JournalLink } from './journal/journal-link.ts';
@@ -23,53 +22,34 @@ import type { ProducerState } from './producers/producer-state.ts';
 import type { ProducerStateStore } from './producers/producer-state-store.ts';
 import { type RecoveredLog, type RecoveryOptions, recoverLog } from './recovery.ts';
 import type { BatchDigest } from './segment/batch-digest.ts';
-import type { CompactionMark } from './segment/compaction-mark.ts';
 import type { DeferralBudget } from './segment/deferral-budget.ts';
 import type { Segment } from './segment/segment.ts';
 import { mustRoll, SegmentList } from './segment/segment-list.ts';
 import { SegmentLifecycle } from './segment-lifecycle.ts';
 import { repeatableStepFailed } from './shortage.ts';
+import type { LogFacts } from './state/facts.ts';
+import type { StateFile } from './state/state-file.ts';
 import { TimestampSearch } from './timestamp-search.ts';
-import type { AbortMark } from './transactions/abort-mark.ts';
 import { AbortedTransactions } from './transactions/aborted-transactions.ts';
 import { CommittedReader } from './transactions/committed-reader.ts';
 
 export interface PartitionLogOptions extends RecoveryOptions {
   readonly timers: Timers;
-  readonly topic: string;
-  readonly topicId: string;
-  readonly partition: number;
+  readonly random: Random;
   /** `updateConfig` replaces it here, because a copy would keep the first settings in memory. */
   config: LogConfig;
   readonly tailBudget: TailBudget;
   /** Without this budget, no append is deferred. */
   readonly deferrals?: DeferralBudget;
-  readonly checkpoints: LogCheckpoints;
   /** Returns the data directory that the log is in. */
   readonly dataDirectoryOf?: (log: PartitionLog) => { readonly journal: Journal; readonly syncs: Slots } | undefined;
-  /** Called when a segment was rolled, or when a follower has learned that its log is compacted. */
-  readonly onCheckpointDue?: () => void;
   /** Called once, when a write or sync has failed permanently (row 56). */
   readonly onFailure?: (error: StorageError) => void;
   /** Called when a read finds a corrupt batch (row 21). */
   readonly onDamage?: (damage: LogDamage) => void;
 }
 
-/**
- * The checkpoints that must be updated before a log changes its files. Each update is durable when its promise
- * resolves.
- */
-export interface LogCheckpoints {
-  /**
-   * Called before a truncation to `offset`. With a higher recovery point on disk, recovery would treat the truncated
-   * records as lost.
-   */
-  recoveryPointLowered(log: PartitionLog, offset: number): Promise<void>;
-  /** Called before segments are deleted, so that they count as deleted if they reappear after a crash. */
-  logStartMoved(log: PartitionLog, offset: number): Promise<void>;
-  /** Called before a cleaned segment is swapped in, because `manifestEntry` may have changed. */
-  marksChanged?(log: PartitionLog): Promise<void>;
-}
+const [awaited, unawaited]: readonly [AppendKind, AppendKind] = [{ awaitsCommit: true }, { awaitsCommit: false }];
 
 /**
  * The log of one partition: segments of record batches, with the newest batches also cached in memory. This class
@@ -94,13 +74,11 @@ export class PartitionLog {
   readonly #commit: GroupCommit;
   /** Ordered by base offset. Empty only during construction and during a full truncation. */
   readonly #segments: SegmentList;
-  readonly #compactionMark: CompactionMark;
-  readonly #abortMark: AbortMark;
+  readonly #state: StateFile;
   readonly #aborted: AbortedTransactions;
   readonly #health: LogHealth;
   /** Reflects all batches below the log end offset, whether or not they are committed. */
   readonly #producers: ProducerStateStore;
-  readonly #proofs: FileProofs;
   readonly #bounds: LogBounds;
   readonly #reader: LogReader;
   readonly #durability: LogDurability;
@@ -109,25 +87,22 @@ export class PartitionLog {
 
   private constructor(options: PartitionLogOptions, recovered: RecoveredLog) {
     this.#options = options;
-    this.topic = options.topic;
-    this.topicId = options.topicId;
-    this.partition = options.partition;
-    this.leaderEpochs = recovered.epochs;
-    this.#compactionMark = recovered.compactionMark;
-    this.#abortMark = recovered.abortMark;
     // The parts get only the fields that they need, because a broker can have tens of thousands of logs.
-    const { disk, timers, logger, directory, onCheckpointDue } = options;
+    const { disk, timers, clock, random, logger, directory, state } = options;
+    this.topic = state.facts.topic;
+    this.topicId = state.facts.topicId;
+    this.partition = state.facts.partition;
+    this.leaderEpochs = recovered.epochs;
+    this.#state = state;
     this.#segments = new SegmentList(
-      { disk, timers, logger, directory, mark: recovered.compactionMark, memory: options.memory },
+      { disk, timers, logger, directory, state, memory: options.memory },
       recovered.segments,
     );
     const health = new LogHealth(options, recovered.damage);
     this.#health = health;
     this.#producers = recovered.producers;
-    const { abortMark, producers, proofs } = recovered;
-    this.#proofs = proofs;
-    const files = { disk, directory, proofs, segments: this.#segments };
-    this.#aborted = new AbortedTransactions({ ...files, logger, abortMark, producers, health });
+    const { producers } = recovered;
+    this.#aborted = new AbortedTransactions({ state, segments: this.#segments, logger, producers, health });
     this.#bounds = new LogBounds(this.#segments, recovered.logStartOffset, recovered.logEndOffset);
     this.#tail = new LogTail(options.tailBudget);
     this.#commit = new GroupCommit(
@@ -142,19 +117,17 @@ export class PartitionLog {
       leaderEpochs: this.leaderEpochs,
       aborted: this.#aborted,
       producers,
-      proofs,
-      compactionMark: recovered.compactionMark,
-      logStartMark: recovered.logStartMark,
-      endLease: () => this.#journal.endLease(),
+      state,
+      endLease: (change) => this.#journal.endLease(change),
       fail: (cause) => this.#fail(cause),
     };
     const commit = this.#commit;
     const journal = (): Journal | undefined => options.dataDirectoryOf?.(this)?.journal;
-    this.#journal = new JournalLink(parts, { disk, directory, commit, journal }, recovered.leaseMarks);
+    this.#journal = new JournalLink(parts, { random, commit, journal }, recovered.lastBatch);
     this.#durability = new LogDurability(parts, this.#journal);
     this.#reader = new LogReader({ ...parts, logger: options.logger });
     const config = (): LogConfig => this.config;
-    this.lifecycle = this.#createLifecycle(parts, config);
+    this.lifecycle = new SegmentLifecycle(parts, { disk, clock, directory, config, commit, reader: this.#reader });
     this.committed = new CommittedReader({
       bounds: this.#bounds,
       aborted: this.#aborted,
@@ -163,51 +136,24 @@ export class PartitionLog {
       health,
       lifecycle: this.lifecycle,
     });
-    this.followerAppender = new FollowerAppender(parts, {
-      directory,
-      config,
-      commit,
-      onCheckpointDue,
-      journal: this.#journal,
-      write: this.#appendAsFollower.bind(this),
-    });
+    this.followerAppender = new FollowerAppender(parts, { directory, write: this.#appendAsFollower.bind(this) });
     if (this.#segments.count === 0) this.lifecycle.roll(recovered.logEndOffset);
-    else if (options.wasCleanShutdown && options.listed !== undefined && recovered.damage === undefined) {
-      this.#segments.assumeSyncedDirectory();
-    }
-  }
-
-  #createLifecycle(parts: LogParts, config: () => LogConfig): SegmentLifecycle {
-    const { disk, clock, directory, checkpoints, onCheckpointDue } = this.#options;
-    return new SegmentLifecycle(parts, {
-      disk,
-      clock,
-      directory,
-      config,
-      commit: this.#commit,
-      onCheckpointDue,
-      reader: this.#reader,
-      checkpoints: {
-        recoveryPointLowered: (offset) => checkpoints.recoveryPointLowered(this, offset),
-        logStartMoved: (offset) => checkpoints.logStartMoved(this, offset),
-        marksChanged: async () => checkpoints.marksChanged?.(this),
-      },
-    });
   }
 
   /**
    * Recovers the log after a clean shutdown or a crash, and makes its records durable. Throws `StorageError` if the
    * disk fails. Damage is reported through `damage`, not as an error. `files` are the names in the directory, if the
-   * caller knows them. `journal` is given at startup, before the entries of the last run are discarded.
+   * caller knows them.
    */
-  static async open(options: PartitionLogOptions, files?: readonly string[], journal?: Journal): Promise<PartitionLog> {
+  static async open(options: PartitionLogOptions, files?: readonly string[]): Promise<PartitionLog> {
     try {
       const recovered = await recoverLog(options, files);
       const log = new PartitionLog(options, recovered);
       log.#recoveredEnd = recovered.endDigest;
-      await log.#durability.afterRecovery(options, journal, recovered.lastBatch);
+      await log.#durability.afterRecovery();
       return log;
     } catch (error) {
+      await options.state.close().catch(() => {});
       throw repeatableStepFailed(`open ${options.directory}`, error);
     }
   }
@@ -253,13 +199,11 @@ export class PartitionLog {
 
   /** Everything below this offset is durable. */
   get flushedOffset(): number {
-    const { flushedOffset, unprovenOffset } = this.#bounds;
-    // An election may leave out a segment without a final proof, so no acknowledgement may rely on it (R13).
-    return unprovenOffset === undefined ? flushedOffset : Math.min(flushedOffset, unprovenOffset);
+    return this.#bounds.flushedOffset;
   }
 
   /**
-   * The offset to write to the recovery point checkpoint. Undefined during a truncation, and if the log is damaged,
+   * Everything below this offset is durable in the segments. Undefined during a truncation, and if the log is damaged,
    * failed or closed.
    */
   get recoveryPoint(): number | undefined {
@@ -280,42 +224,24 @@ export class PartitionLog {
     return this.#segments.sizeBytes;
   }
 
-  /** Whether all records are durable without the journal. */
-  get isSynced(): boolean {
-    return this.#bounds.syncedOffset === this.#bounds.logEndOffset;
+  /** What the state says about the log. */
+  get facts(): Readonly<LogFacts> {
+    return this.#state.facts;
   }
 
-  /** Whether the log is synced and no segment file is open. The next use opens the file by name. */
+  /** The offset that the log has reached, even if its end is lost. */
+  get knownEndOffset(): number {
+    return Math.max(this.facts.recoveryPoint, this.logEndOffset);
+  }
+
+  /** Whether all records are durable without the journal, and the state says so. */
+  get isCheckpointed(): boolean {
+    return this.facts.recoveryPoint === this.logEndOffset && this.#state.isSynced && !this.#state.hasPending;
+  }
+
+  /** Whether the log is checkpointed and no segment file is open. The next use opens the file by name. */
   get isIdle(): boolean {
-    return this.isSynced && !this.#segments.hasOpenFile;
-  }
-
-  /** False if a full disk has prevented the creation of a proof. */
-  get areProofsWritten(): boolean {
-    return !this.#proofs.isDirty;
-  }
-
-  /**
-   * The start of the first segment, or of the last leader epoch, that recovery has found without its proof (row 98).
-   */
-  get unprovenFrom(): number | undefined {
-    return this.#proofs.unprovenFrom(this.#segments);
-  }
-
-  /** Whether the records from `unprovenFrom` on may belong to another log, and not only to an earlier epoch. */
-  get hasUnprovenSegment(): boolean {
-    return this.#proofs.firstUnproven(this.#segments) !== undefined;
-  }
-
-  /** Called when this log leads, or matches that of a leader. Rejects like `flush`, and `commit` then retries. */
-  acceptSegments(): Promise<void> {
-    this.#proofs.acceptSegments();
-    return this.flush();
-  }
-
-  /** Whether the partition directory has the marker file of a lease. */
-  get hasJournalMark(): boolean {
-    return this.#journal.hasMark;
+    return this.isCheckpointed && !this.#segments.hasOpenFile;
   }
 
   get segmentsCount(): number {
@@ -336,12 +262,16 @@ export class PartitionLog {
    * removed.
    */
   get removedBelow(): number {
-    return this.#compactionMark.removedBelow;
+    return this.facts.removedBelow ?? 0;
+  }
+
+  /** Whether compaction on this replica or on a leader has changed the log, so that its offsets can have gaps. */
+  get wasCompacted(): boolean {
+    return this.facts.removedBelow !== undefined;
   }
 
   get manifestEntry(): ManifestEntry {
-    const removedBelow = this.#compactionMark.isSet ? this.removedBelow : undefined;
-    return { topicId: this.topicId, firstAbort: this.#abortMark.offset, removedBelow };
+    return { topicId: this.topicId, sequence: this.#state.syncedSequence, recoveryPoint: this.facts.recoveryPoint };
   }
 
   /**
@@ -366,8 +296,8 @@ export class PartitionLog {
     this.leaderEpochs.assertReached(epoch, this.#bounds.logEndOffset);
     try {
       if (mayDefer && this.leaderEpochs.defer(epoch, startOffset)) return;
-      this.#journal.addEpoch(() => this.leaderEpochs.begin(epoch, startOffset));
-      await this.#journal.commitEpochs();
+      this.leaderEpochs.begin(epoch, startOffset);
+      await this.#journal.commitState();
     } catch (error) {
       throw this.#health.appendFailed(error);
     }
@@ -386,10 +316,8 @@ export class PartitionLog {
     const logAppendTimeMs = isLogAppendTime ? nowMs : undefined;
     const nextOffset = assignOffsets(records, { baseOffset, leaderEpoch, logAppendTimeMs });
     assert(nextOffset > baseOffset, 'an append has records');
-    this.#append(records, nextOffset, nowMs, awaitsCommit);
+    this.#append(records, nextOffset, nowMs, awaitsCommit ? awaited : unawaited);
     this.#tail.push(baseOffset, nextOffset, records);
-    // Recovery cannot detect a corrupt epoch in a batch until the checkpoint is current. `onFailure` reports a failure.
-    if (this.leaderEpochs.isDirty && !this.config['flush.before.ack']) this.flush().catch(() => {});
     return { baseOffset, lastOffset: nextOffset - 1, logAppendTimeMs: isLogAppendTime ? nowMs : -1 };
   }
 
@@ -406,7 +334,7 @@ export class PartitionLog {
    * caller repeats the call until the offset is high enough. Rejects with `StorageError`.
    */
   commit(): Promise<void> {
-    return this.#bounds.unprovenOffset === undefined ? this.#journal.commit() : this.flush();
+    return this.#journal.commit();
   }
 
   /**
@@ -417,12 +345,18 @@ export class PartitionLog {
     return this.#commit.flush();
   }
 
-  /** Like `flush`, but discards the deferred appends if the disk has no space for them. */
+  /** Like `flush`, but also advances the recovery point. */
+  checkpoint(): Promise<void> {
+    this.#durability.isCheckpointDue = true;
+    return this.flush();
+  }
+
+  /** Like `checkpoint`, but discards the deferred appends if the disk has no space for them. */
   flushBeforeClose(): Promise<void> {
-    return this.flush().catch(async (error: unknown) => {
+    return this.checkpoint().catch(async (error: unknown) => {
       if (!this.lifecycle.isBlocked) throw error;
       await this.discardDeferred();
-      await this.flush();
+      await this.checkpoint();
     });
   }
 
@@ -442,7 +376,9 @@ export class PartitionLog {
   /** Runs `work` while no sync, truncation or deletion of segments is in progress, and the log needs no journal. */
   betweenSyncs<Result>(work: () => Promise<Result>): Promise<Result> {
     return this.#commit.exclusive(async () => {
-      await this.#journal.endLease().catch((error: unknown) => Promise.reject(this.#fail(error)));
+      await this.#journal.endLease().catch((error: unknown) => {
+        throw isDiskShortage(error) ? this.#health.appendFailed(error) : this.#fail(error);
+      });
       return work();
     });
   }
@@ -477,6 +413,17 @@ export class PartitionLog {
     this.#health.noteDamage(damage);
   }
 
+  /** Like `reportDamage`, but replaces earlier damage in the state, and is durable when it resolves. Throws `DiskError`. */
+  async condemn(damage: LogDamage): Promise<void> {
+    this.#health.noteDamage(damage);
+    if (!this.facts.damage?.isStateLost) await this.#state.save({ damage });
+  }
+
+  /** Called after the swaps of a cleaning. If a crash loses this offset, the cleaner repeats its work. */
+  cleaned(cleanedTo: number): void {
+    this.#state.note({ cleanedTo });
+  }
+
   /** Called when a read or write by the cleaner has failed. The disk can no longer be trusted (row 56). */
   cleaningFailed(error: DiskError): void {
     this.#fail(error);
@@ -497,10 +444,9 @@ export class PartitionLog {
     if (this.state.kind === 'closed') return;
     try {
       if (this.state.kind === 'open') {
-        await this.flush();
+        await this.checkpoint();
         await this.#commit.exclusive(() => this.#durability.beforeCleanStop());
       }
-      if (this.isSynced) await this.#journal.leave();
     } finally {
       await this.abandon();
     }
@@ -516,28 +462,30 @@ export class PartitionLog {
     this.#health.closed();
     this.producers.table.release();
     this.#tail.clear();
-    await this.#commit.exclusive(() => this.#segments.close());
+    await this.#commit.exclusive(() => this.#state.close().finally(() => this.#segments.close()));
   }
 
   /** A follower does not cache its batches, so that their buffer can be reused as soon as they are written. */
-  #appendAsFollower(records: Uint8Array, nextOffset: number, awaitsCommit: boolean, isReplay: boolean): void {
+  #appendAsFollower(records: Uint8Array, nextOffset: number, kind: AppendKind): void {
     this.#tail.clear();
-    this.#append(records, nextOffset, this.#options.clock.wallMs(), awaitsCommit, isReplay);
+    this.#append(records, nextOffset, this.#options.clock.wallMs(), kind);
   }
 
-  #append(records: Uint8Array, nextOffset: number, nowMs: number, awaitsCommit: boolean, isReplay = false): void {
+  #append(records: Uint8Array, nextOffset: number, nowMs: number, kind: AppendKind): void {
     assert(!this.lifecycle.isTruncating, 'no append during a truncation');
     this.#health.assertWritable();
+    const { awaitsCommit, isReplay = false, hasGaps = false } = kind;
     const baseOffset = this.#bounds.logEndOffset;
+    const { sequence } = this.#state;
+    const syncsEach = this.config['flush.before.ack'];
     try {
-      this.#journal.epochMarked(this.leaderEpochs.beforeAppend());
       const config = this.#options.memory?.rollingOf(this.config, this.#segments.count) ?? this.config;
       const spills = this.#aborted.spillFrom(this.#options.memory?.activeAbortsMax);
       if (spills || mustRoll(this.#segments.active, records, nextOffset, config, nowMs))
         this.lifecycle.roll(baseOffset);
-      const mayDefer = awaitsCommit && config['flush.before.ack'] && this.#journal.isBypassedBy(records.length);
+      this.#describe(records);
+      const mayDefer = awaitsCommit && syncsEach && this.#journal.isBypassedBy(records.length);
       this.#segments.active.write(records, mayDefer ? this.#options.deferrals : undefined);
-      if (this.#segments.active.isEmpty) this.#proveStart(records);
     } catch (error) {
       throw this.#health.appendFailed(error);
     }
@@ -545,15 +493,22 @@ export class PartitionLog {
     active.addBatches(records);
     assert(active.nextOffset === nextOffset, 'the segment ends where the appended batches end (L1)');
     this.#bounds.logEndOffset = nextOffset;
+    if (hasGaps) this.#bounds.gapsEnd = nextOffset;
     this.#aborted.add(this.producers.appended(records, nowMs, isReplay));
-    this.#journal.appended(records, this.config['flush.before.ack']);
+    this.#journal.appended(records, syncsEach && !hasGaps);
+    // A power failure could keep the batches without their description. `onFailure` reports a failure.
+    if (!syncsEach && (hasGaps || sequence !== this.#state.sequence)) this.flush().catch(() => {});
   }
 
-  #proveStart(records: Uint8Array): void {
-    const proofs = this.#proofs;
-    proofs.noteStart(this.#segments.active, readInt32(records, batchLayout.crc));
-    // After a shortage, the disk says that the segment is empty until the next sync. `onFailure` reports a failure.
-    if (proofs.isDirty) this.flush().catch(() => {});
+  /** Writes what the state must say before these batches are in the active segment (R13). Usually that is nothing. */
+  #describe(records: Uint8Array): void {
+    const { isEmpty, baseOffset } = this.#segments.active;
+    this.#journal.beforeAppend();
+    this.leaderEpochs.beforeAppend();
+    if (isEmpty) {
+      const firstCrc = readInt32(records, batchLayout.crc) >>> 0;
+      this.#state.write({ segments: { [baseOffset]: { ...this.facts.segments[baseOffset], firstCrc } } });
+    } else this.#state.write();
   }
 
   #fail(cause: unknown): Error {

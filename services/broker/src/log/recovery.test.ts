@@ -13,7 +13,7 @@ import { permit } from './testing/permit.ts';
 async function flushedWorld(seed: string, batches: number) {
   const world = new LogWorld(seed);
   const log = await world.open();
-  await world.complete(log.leaderEpochs.assign(0, 0));
+  await world.complete(log.assignEpoch(0, 0));
   for (let i = 0; i < batches; i++) log.appendAsLeader(batch(3), 0, 0);
   await world.complete(log.flush());
   return { world, log };
@@ -293,7 +293,7 @@ describe('files that can be rebuilt', () => {
   test('row 62: a lost or unreadable epoch checkpoint is rebuilt from the batches', async () => {
     for (const loss of ['removed', 'garbled'] as const) {
       const { world, log } = await flushedWorld(`epochs-${loss}`, 20);
-      await world.complete(log.leaderEpochs.assign(5, 60));
+      await world.complete(log.assignEpoch(5, 60));
       log.appendAsLeader(batch(3), 5, 0);
       await world.complete(log.flush());
       await world.complete(world.manager.checkpoint());
@@ -313,7 +313,7 @@ describe('files that can be rebuilt', () => {
 
   test('row 62: an assigned epoch without records survives a power loss', async () => {
     const { world, log } = await flushedWorld('assigned', 2);
-    await world.complete(log.leaderEpochs.assign(8, 6));
+    await world.complete(log.assignEpoch(8, 6));
     world.node.losePower({ unsynced: 'lost' });
     expect((await world.open()).leaderEpochs.entries.at(-1)).toEqual({ epoch: 8, startOffset: 6 });
   });
@@ -324,9 +324,9 @@ test('row 62: epochs that a follower learned from batches are as durable as the 
   await world.start();
   const leader = await world.log('leader', 'BBBBBBBBBBBBBBBBBBBBBB');
   const log = await world.log();
-  await world.complete(log.leaderEpochs.assign(1, 0));
+  await world.complete(log.assignEpoch(1, 0));
   for (const epoch of [2, 5, 6]) {
-    await world.complete(leader.leaderEpochs.assign(epoch, leader.logEndOffset));
+    await world.complete(leader.assignEpoch(epoch, leader.logEndOffset));
     for (let i = 0; i < 12; i++) leader.appendAsLeader(batch(3), epoch, 0);
   }
   log.followerAppender.append(await readAll(world, leader));
@@ -341,7 +341,7 @@ test('row 62: epochs that a follower learned from batches are as durable as the 
 
 async function followUp(world: LogWorld, leader: PartitionLog): Promise<Uint8Array> {
   const from = leader.logEndOffset;
-  await world.complete(leader.leaderEpochs.assign(7, from));
+  await world.complete(leader.assignEpoch(7, from));
   leader.appendAsLeader(batch(3), 7, 0);
   return readAll(world, leader, from);
 }
@@ -365,7 +365,7 @@ describe('power loss at every event', () => {
       await log.flush();
       promises.acked = log.flushedOffset;
     };
-    await log.leaderEpochs.assign(1, log.logEndOffset);
+    await log.assignEpoch(1, log.logEndOffset);
     for (let i = 0; i < 12; i++) {
       append(1, 3);
       if (i % 2) await flush();
@@ -374,7 +374,7 @@ describe('power loss at every event', () => {
     promises.acked = Math.min(promises.acked, 12);
     await log.lifecycle.truncateTo(permit, 12);
     promises.history.length = 4;
-    await log.leaderEpochs.assign(2, log.logEndOffset);
+    await log.assignEpoch(2, log.logEndOffset);
     for (let i = 0; i < 10; i++) {
       append(2, 4);
       const flushed = flush();
@@ -405,7 +405,7 @@ describe('power loss at every event', () => {
       expectPrefix(served, Buffer.concat(promises.history), `seed ${stopAt}`);
       outcomes = { ...outcomes, [again.state.kind]: outcomes[again.state.kind as 'open'] + 1 };
       if (again.state.kind === 'damaged') await world.complete(again.lifecycle.truncateTo(permit, again.logEndOffset));
-      await world.complete(again.leaderEpochs.assign(99, again.logEndOffset));
+      await world.complete(again.assignEpoch(99, again.logEndOffset));
       again.appendAsLeader(batch(2), 99, 0);
       await world.complete(again.flush());
       world.node.losePower();
@@ -483,10 +483,10 @@ describe('random operations', () => {
         let epoch = 0;
         let start = 0;
         let durable = 0;
-        await world.complete(log.leaderEpochs.assign(epoch, 0));
+        await world.complete(log.assignEpoch(epoch, 0));
         const beginEpoch = async (): Promise<void> => {
           epoch++;
-          await world.complete(log.leaderEpochs.assign(epoch, log.logEndOffset));
+          await world.complete(log.assignEpoch(epoch, log.logEndOffset));
         };
         /** All flushed records are there, and an intact part of the others. */
         const losePower = async (): Promise<void> => {
@@ -613,7 +613,7 @@ test('the recovery point of an earlier partition with the same name does not mak
   await world.complete(world.manager.checkpoint());
   await world.complete(world.manager.delete(permit, topicId, 0));
   const log = await world.log('topic', 'CCCCCCCCCCCCCCCCCCCCCC');
-  await world.complete(log.leaderEpochs.assign(0, 0));
+  await world.complete(log.assignEpoch(0, 0));
   log.appendAsLeader(batch(1), 0, 0);
   await world.complete(log.flush());
   world.node.losePower();

@@ -7,7 +7,7 @@ const hourMs = 60 * 60 * 1000;
 /** A log with several segments, and in the first of them a record with a timestamp in microseconds. */
 async function written(world: LogWorld): Promise<PartitionLog> {
   const log = await world.open();
-  await world.complete(log.leaderEpochs.assign(0, 0));
+  await world.complete(log.assignEpoch(0, 0));
   const { clock } = world.node.runtime;
   for (let i = 0; i < 60; i++) {
     log.appendAsLeader(batch(1, { timestampMs: clock.wallMs() * (i === 3 ? 1_000 : 1) }), 0, 0);
@@ -40,7 +40,7 @@ test('a timestamp in the future that the topic accepts is used', async () => {
 test('the age of records without a timestamp is that of the last write, not of the segment', async () => {
   const world = new LogWorld('timeless', { ...smallConfig, 'segment.bytes': 1_000_000, 'retention.ms': hourMs });
   const log = await world.open();
-  await world.complete(log.leaderEpochs.assign(0, 0));
+  await world.complete(log.assignEpoch(0, 0));
   log.appendAsLeader(batch(1, { timestampMs: -1 }), 0, 0);
   await world.simulation.runFor(50 * 60_000);
   log.appendAsLeader(batch(1, { timestampMs: -1 }), 0, 0);

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { assert, type Clock, type Disk } from '@naru/runtime';
 import type { GroupCommit } from './group-commit.ts';
 import type { LogBounds } from './log-bounds.ts';
-import { type CleanupCheckpoints, LogCleanup, type Removals } from './log-cleanup.ts';
+import { LogCleanup, type Removals } from './log-cleanup.ts';
 import { type LogConfig, segmentAgeMaxMs } from './log-config.ts';
 import type { LogHealth } from './log-health.ts';
 import type { LogParts } from './log-parts.ts';
@@ -23,8 +23,6 @@ export interface SegmentLifecycleOptions {
   readonly config: () => LogConfig;
   readonly commit: GroupCommit;
   readonly reader: LogReader;
-  readonly checkpoints: CleanupCheckpoints & { recoveryPointLowered(offset: number): Promise<void> };
-  readonly onCheckpointDue?: (() => void) | undefined;
 }
 
 /**
@@ -49,21 +47,12 @@ export class SegmentLifecycle {
 
   /** Built for each use, because it has no state and most logs rarely need it. */
   get #cleanup(): LogCleanup {
-    return new LogCleanup(this.#parts, this.#options.checkpoints);
+    return new LogCleanup(this.#parts);
   }
 
   /** Built for each use, like `#cleanup`. */
   get #truncation(): LogTruncation {
-    const { clock, checkpoints } = this.#options;
-    return new LogTruncation({
-      ...this.#parts,
-      clock,
-      checkpoints: {
-        recoveryPointLowered: checkpoints.recoveryPointLowered,
-        logStartMoved: (offset) => this.#cleanup.saveLogStart(offset),
-      },
-      addSegment: (baseOffset) => this.roll(baseOffset),
-    });
+    return new LogTruncation({ ...this.#parts, clock: this.#options.clock, addSegment: (offset) => this.roll(offset) });
   }
 
   /**
@@ -91,7 +80,6 @@ export class SegmentLifecycle {
       this.#segments.active.writeDeferred();
       this.#parts.producers.take(baseOffset);
       this.#parts.aborted.sealActive();
-      this.#options.onCheckpointDue?.();
     }
     this.#segments.add(baseOffset, this.#options.config(), this.#options.clock.wallMs());
   }
@@ -106,7 +94,6 @@ export class SegmentLifecycle {
     if (nowMs - active.createdMs <= ageMsMax) return false;
     try {
       this.roll(this.#bounds.logEndOffset);
-      this.#parts.proofs.noteIfEmpty(this.#segments.active);
     } catch (error) {
       throw this.#health.appendFailed(error);
     }
@@ -123,10 +110,10 @@ export class SegmentLifecycle {
   truncateTo(_: RemovalPermit, offset: number): Promise<void> {
     return this.#truncate(async () => {
       await this.#assertFreeSpace();
-      if (offset < this.#bounds.logStartOffset) return this.#truncation.truncateFully(offset);
-      this.#parts.leaderEpochs.truncateFromEnd(offset);
-      if (offset < this.#bounds.logEndOffset || this.#health.state.kind === 'damaged')
-        await this.#truncation.truncateData(offset);
+      const { damage } = this.#health;
+      if (offset < this.#bounds.logStartOffset || damage?.isStateLost) await this.#truncation.truncateFully(offset);
+      else if (offset < this.#bounds.logEndOffset || damage !== undefined) await this.#truncation.truncateData(offset);
+      else this.#parts.leaderEpochs.truncateFromEnd(offset);
     });
   }
 
@@ -156,7 +143,7 @@ export class SegmentLifecycle {
     delayMs = this.#options.config()['file.delete.delay.ms'],
   ): Promise<void> {
     this.#prepareDeletion(offset);
-    await this.#remove(() => this.#cleanup.deleteBefore(offset, delayMs));
+    await this.#exclusive(() => this.#cleanup.deleteBefore(offset, delayMs));
   }
 
   /**
@@ -168,7 +155,7 @@ export class SegmentLifecycle {
     const { logStartOffset } = this.#bounds;
     this.#prepareDeletion(logStartOffset);
     if (this.#segments.sealed().some(({ nextOffset }) => nextOffset <= logStartOffset))
-      await this.#remove(() => this.#cleanup.deleteSegments(this.#options.config()['file.delete.delay.ms']));
+      await this.#exclusive(() => this.#cleanup.deleteSegments(this.#options.config()['file.delete.delay.ms']));
   }
 
   #prepareDeletion(offset: number): void {
@@ -218,7 +205,7 @@ export class SegmentLifecycle {
     truncationsCount: number,
     removals: Removals,
   ): Promise<boolean> {
-    return this.#remove(async () => {
+    return this.#exclusive(async () => {
       const hasChanged = this.#bounds.truncations !== truncationsCount || old.some((segment) => segment.isGone);
       if (this.#health.state.kind !== 'open' || hasChanged) return false;
       return this.#cleanup.replace(old, cleaned, removals, this.#options.config()['file.delete.delay.ms']);
@@ -241,12 +228,16 @@ export class SegmentLifecycle {
     await this.#exclusive(() => this.#segments.releaseIdle());
   }
 
-  /** Marks the log as damaged if one of its segment files was removed, truncated or replaced. Throws `StorageError`. */
+  /**
+   * Marks the log as damaged if one of its segment files was removed, truncated or replaced. The next sync restores a
+   * lost state. Throws `StorageError`.
+   */
   checkFiles(): Promise<void> {
     return this.#exclusive(async () => {
       const damage =
         this.#health.state.kind === 'open' ? await findChangedSegment(this.#segments.snapshot()) : undefined;
       if (damage !== undefined) this.#health.noteDamage(damage);
+      else if (this.#health.state.kind === 'open') await this.#parts.state.check();
     });
   }
 
@@ -259,22 +250,11 @@ export class SegmentLifecycle {
       ended = resolve;
     });
     try {
-      await this.#remove(work);
-      this.#parts.compactionMark.fitTo(this.#segments.snapshot(), this.#bounds.logEndOffset);
+      await this.#exclusive(work);
     } finally {
       this.#truncationEnd = undefined;
       ended();
     }
-  }
-
-  /** Runs a change that removes or empties segments, and then updates their proofs. */
-  #remove<T>(work: () => Promise<T>): Promise<T> {
-    return this.#exclusive(async () => {
-      const result = await work();
-      if (this.#health.state.kind === 'open') this.#parts.proofs.noteIfEmpty(this.#segments.active);
-      await this.#parts.proofs.fitTo(this.#segments.snapshot());
-      return result;
-    });
   }
 
   /** Runs one change of the segments at a time, and none during a sync. */

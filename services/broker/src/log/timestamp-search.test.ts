@@ -23,7 +23,7 @@ async function storedLog(config = smallConfig) {
     search: async (timeMs: number, budget?: ScanBudget) =>
       (await world.complete(stored.log.offsetForTimestamp(timeMs, budget)))?.offset,
   };
-  await world.complete(stored.log.leaderEpochs.assign(0, 0));
+  await world.complete(stored.log.assignEpoch(0, 0));
   return stored;
 }
 

@@ -5,11 +5,6 @@ export interface LogEnd {
   /** Leader epoch of the last batch; -1 without batches. */
   readonly leaderEpoch: number;
   readonly endOffset: number;
-  /**
-   * The end before a segment without its proof, whose records may belong to another partition (row 98). Or the end with
-   * the previous epoch, if nothing confirms the epoch of the last batch (row 66).
-   */
-  readonly proven?: LogEnd;
 }
 
 /** By topic id and partition. A log that is not listed is empty, or does not exist. */
@@ -36,25 +31,8 @@ export function encodeLogEnds(ends: LogEnds): Record<string, number[]> {
   );
 }
 
-/** The `proven` ends have a field of their own. Undefined if there are none. */
-export function encodeProvenEnds(ends: LogEnds): Record<string, number[]> | undefined {
-  const topics = new Map<string, Map<number, LogEnd>>();
-  for (const [topicId, partitions] of ends) {
-    for (const [partition, { proven }] of partitions)
-      if (proven !== undefined) topics.set(topicId, (topics.get(topicId) ?? new Map()).set(partition, proven));
-  }
-  return topics.size > 0 ? encodeLogEnds(topics) : undefined;
-}
-
-export function decodeLogEnds(fields: ZnodeFields, provenFields?: ZnodeFields): LogEnds {
-  const ends = new Map(fields.names().map((topicId) => [topicId, decodeTopicEnds(fields, topicId)]));
-  for (const [topicId, partitions] of provenFields ? decodeLogEnds(provenFields) : []) {
-    for (const [partition, proven] of partitions) {
-      const end = ends.get(topicId)?.get(partition);
-      if (end !== undefined) ends.get(topicId)?.set(partition, { ...end, proven });
-    }
-  }
-  return ends;
+export function decodeLogEnds(fields: ZnodeFields): LogEnds {
+  return new Map(fields.names().map((topicId) => [topicId, decodeTopicEnds(fields, topicId)]));
 }
 
 function decodeTopicEnds(fields: ZnodeFields, topicId: string): Map<number, LogEnd> {

@@ -1,7 +1,7 @@
 import { type Endpoint, formatEndpointUri, parseEndpointUri, securityProtocols } from './endpoint.ts';
 import { decodeFeatures, type FeatureLevels } from './features.ts';
 import { decodeImpairments, encodeImpairments, type Impairments } from './impairments.ts';
-import { decodeLogEnds, encodeLogEnds, encodeProvenEnds, type LogEnds } from './log-ends.ts';
+import { decodeLogEnds, encodeLogEnds, type LogEnds } from './log-ends.ts';
 import type { EpochRange } from './partition-state.ts';
 import { decodeReplicaList, encodeReplicaList } from './replica-list.ts';
 import { decodeSlowReports, encodeSlowReports, type SlowReport } from './slow-reports.ts';
@@ -111,7 +111,6 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
     restarts_soon: broker.restartsSoon || undefined,
     features: broker.features,
     log_ends: broker.logEnds && encodeLogEnds(broker.logEnds),
-    proven_ends: broker.logEnds && encodeProvenEnds(broker.logEnds),
     log_ends_zxid: broker.logEndsZxid,
     first_epoch: broker.firstEpoch,
     former_epochs: broker.formerEpochs?.map(([first, last]) => ({ first, last })),
@@ -120,16 +119,13 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
     refusals: broker.refusals?.size ? Object.fromEntries([...broker.refusals].slice(0, listedReplicasMax)) : undefined,
   };
   // Drops the log end offsets if they do not fit, because a broker that cannot register serves nothing.
-  let data = encodeJson(fields);
-  if (data.length > znodeBytesMax) data = encodeJson({ ...fields, proven_ends: undefined });
-  if (data.length > znodeBytesMax) data = encodeJson({ ...fields, proven_ends: undefined, log_ends: undefined });
-  return data;
+  const data = encodeJson(fields);
+  return data.length > znodeBytesMax ? encodeJson({ ...fields, log_ends: undefined }) : data;
 }
 
 export function decodeBroker(path: string, data: Uint8Array): BrokerRegistration {
   const fields = ZnodeFields.parse(path, data);
   fields.version(brokerVersion);
-  const provenEnds = fields.has('proven_ends') ? fields.object('proven_ends') : undefined;
   return {
     endpoints: endpointsIn(fields),
     rack: fields.optionalText('rack'),
@@ -142,7 +138,7 @@ export function decodeBroker(path: string, data: Uint8Array): BrokerRegistration
     ...(fields.has('slow') && { slowReports: decodeSlowReports(fields) }),
     ...(fields.flag('restarts_soon') && { restartsSoon: true }),
     features: decodeFeatures(fields),
-    ...(fields.has('log_ends') && { logEnds: decodeLogEnds(fields.object('log_ends'), provenEnds) }),
+    ...(fields.has('log_ends') && { logEnds: decodeLogEnds(fields.object('log_ends')) }),
     ...(fields.has('log_ends_zxid') && { logEndsZxid: fields.integer('log_ends_zxid', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.has('first_epoch') && { firstEpoch: fields.integer('first_epoch', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.has('former_epochs') && { formerEpochs: fields.objects('former_epochs').map(decodeEpochRange) }),

@@ -255,7 +255,6 @@ export class HostedPartition {
     if (logStartOf(state).isTiered) await this.#continueRemoteRecords(partition, state);
     await partition.replica.lead({ self, replicas, state, version }, isStillWanted);
     if (!partition.isLeader) return;
-    partition.replica.acceptSegments();
     partition.repeatDeletion();
     this.#retry = undefined;
     this.#options.events.led(partition);

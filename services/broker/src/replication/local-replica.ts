@@ -139,8 +139,7 @@ export class LocalReplica implements SyncedReplica {
   get needsSync(): boolean {
     // Appends may have been deferred before `flush.before.ack` was turned off. A sync writes them.
     const counted = this.#rules.flushBeforeAck ? this.#machine.flushedOffset : this.#machine.writtenOffset;
-    // No sync helps before `acceptSegments`.
-    return this.#log.logEndOffset > counted && this.#log.unprovenFrom === undefined;
+    return this.#log.logEndOffset > counted;
   }
 
   get state(): ReplicaState {
@@ -244,14 +243,6 @@ export class LocalReplica implements SyncedReplica {
     this.#wake();
     this.#rules = rules;
     this.#apply(this.#machine.rulesChanged(this.#rules, this.#options.clock.monotonicMs()));
-    this.#options.syncs.request(this);
-  }
-
-  /** See `PartitionLog.acceptSegments`. */
-  acceptSegments(): void {
-    if (this.#log.unprovenFrom === undefined) return;
-    this.#wake();
-    this.#log.acceptSegments().catch(() => {});
     this.#options.syncs.request(this);
   }
 

@@ -49,7 +49,7 @@ export class PartitionFollower {
   /** Appends the response of the leader `followed` to a fetch from `fetchOffset`. */
   replicate(followed: FollowedLeader, fetchOffset: number, response: LeaderResponse): ReplicateOutcome {
     if (!this.#isCurrent(followed) || this.#log.logEndOffset !== fetchOffset) return 'ignored';
-    if (this.#isUncompared || this.#log.unprovenFrom !== undefined) return 'unproven';
+    if (this.#isUncompared) return 'uncompared';
     let outcome: ReplicateOutcome = 'appended';
     try {
       this.#log.followerAppender.followRemovals(response.removedBelow ?? 0);
@@ -138,12 +138,9 @@ export class PartitionFollower {
   }
 
   /** Foreign or corrupt batches can have epochs that the leader has too, so the absence of a divergence is no proof. */
-  async prove(): Promise<boolean> {
-    const { comparison } = this.#options.gate;
-    // The leader may change meanwhile, so other epochs count against a log only if it is in doubt anyway.
-    await (this.#log.unprovenFrom === undefined ? comparison.truncated(this.#log) : comparison.contradicted(this.#log));
+  async compare(): Promise<boolean> {
+    await this.#options.gate.comparison.truncated(this.#log);
     this.#isUncompared = false;
-    if (this.#log.state.kind === 'open') this.#replica.acceptSegments();
     return true;
   }
 

@@ -69,5 +69,5 @@ export type ReplicateOutcome =
   /** A batch has an earlier epoch than this log, although the leader has found no divergence. It was not appended. */
   | 'earlier-epoch'
   /** The leader has found no divergence, but this log must be compared first. Nothing was appended. */
-  | 'unproven'
+  | 'uncompared'
   | 'storage-failed';

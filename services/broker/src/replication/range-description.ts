@@ -19,6 +19,6 @@ export async function describeRange(
 export function epochsAt(log: PartitionLog, probes: readonly number[]): { epochs: number[]; isCompacted: boolean } {
   return {
     epochs: probes.map((offset) => (offset < log.logEndOffset ? log.leaderEpochs.epochOf(offset) : -1)),
-    isCompacted: log.manifestEntry.removedBelow !== undefined,
+    isCompacted: log.wasCompacted,
   };
 }

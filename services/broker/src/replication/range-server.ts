@@ -19,7 +19,7 @@ export async function serveRange(
   if (partition?.checkLeader(leaderEpoch) !== 'leader') return notLeader;
   const { log } = partition;
   const agrees = endOffset < log.logEndOffset && log.leaderEpochs.epochOf(endOffset) === endEpoch;
-  if (!agrees || log.manifestEntry.removedBelow !== undefined) return nothing;
+  if (!agrees || log.wasCompacted) return nothing;
   const read = await log.read(offset, rangeBytesMax, endOffset).catch(() => undefined);
   if (read === undefined || partition.checkLeader(leaderEpoch) !== 'leader') return notLeader;
   if (read.kind !== 'batches') return nothing;

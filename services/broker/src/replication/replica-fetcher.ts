@@ -294,8 +294,8 @@ export class ReplicaFetcher {
       this.#truncate(assignment, partition.follower.restartWithBatch(followed, fetched));
     } else if (outcome === 'earlier-epoch') {
       this.#truncate(assignment, partition.follower.resolveEarlierEpoch(followed, fetched.logStartOffset));
-    } else if (outcome === 'unproven') {
-      this.#truncate(assignment, partition.follower.prove());
+    } else if (outcome === 'uncompared') {
+      this.#truncate(assignment, partition.follower.compare());
     } else if (outcome !== 'appended') {
       this.#backOff(assignment, undefined);
     } else {

@@ -27,7 +27,7 @@ export function reportOf(logs: Iterable<PartitionLog>, catalog: Catalog): LogRep
       damage === undefined
         ? { leaderEpoch: leaderEpochs.latest, endOffset: log.logEndOffset }
         : { leaderEpoch: leaderEpochs.epochOf(damage.offset - 1), endOffset: damage.offset };
-    return { topic, topicId, partition, ...end, isCompacted: log.manifestEntry.removedBelow !== undefined };
+    return { topic, topicId, partition, ...end, isCompacted: log.wasCompacted };
   });
   // Clients can write any producer id, and must not be able to exhaust the ids.
   return { logs: reported, producerIdMax: Math.min(producerIdMax, 2 ** 52), catalog };

@@ -200,12 +200,10 @@ async function respondsElsewhere(
 
 function logEndsOf(logs: Iterable<PartitionLog>): LogEnds {
   const ends = new Map<string, Map<number, LogEnd>>();
-  for (const { topicId, partition, logEndOffset: endOffset, leaderEpochs, unprovenFrom, hasUnprovenSegment } of logs) {
+  for (const { topicId, partition, logEndOffset: endOffset, leaderEpochs } of logs) {
     if (endOffset === 0) continue;
     const partitions = ends.get(topicId) ?? new Map<number, LogEnd>();
-    const endAt = (offset: number): LogEnd => ({ leaderEpoch: leaderEpochs.epochOf(offset - 1), endOffset: offset });
-    const provenEnd = (from: number): LogEnd => (hasUnprovenSegment ? endAt(from) : { ...endAt(from), endOffset });
-    const end = { ...endAt(endOffset), ...(unprovenFrom !== undefined && { proven: provenEnd(unprovenFrom) }) };
+    const end = { leaderEpoch: leaderEpochs.epochOf(endOffset - 1), endOffset };
     ends.set(topicId, partitions.set(partition, end));
   }
   return ends;

@@ -11,8 +11,6 @@ interface ReturnedMember {
   readonly end: LogEnd | undefined;
   /** The log is damaged after its recovery point. Only the part before the damage is compared. */
   readonly isDamaged: boolean;
-  /** See `LogEnd.proven`. */
-  readonly provenEnd: LogEnd | undefined;
 }
 
 export interface LogComparison {
@@ -65,18 +63,16 @@ export function compareLogs(image: MetadataImage, compared: ComparedPartition): 
     if (broker === undefined || status === 'offline') absent.push(brokerId);
     else if (broker.epoch >= brokerEpoch && broker.directoryId === image.directories.get(brokerId)?.directoryId) {
       const member = { brokerId, brokerEpoch: broker.epoch };
-      const whole = reportedEnd(broker, compared.topicId, compared.partition);
-      const end = intactEnd ?? whole;
+      const end = intactEnd ?? reportedEnd(broker, compared.topicId, compared.partition);
       present.push({
         member,
         end: end && isOutdated(end, compared) ? emptyLogEnd : end,
         isDamaged: status === 'uncertain',
-        provenEnd: whole?.proven,
       });
     }
   }
   const { corrupt, witnesses } = findCorruptEpochs(image, compared, present);
-  const returned = withoutUnproven(present.filter(({ member }) => !corrupt.includes(member.brokerId)));
+  const returned = present.filter(({ member }) => !corrupt.includes(member.brokerId));
   absent.push(...witnesses.filter((id) => !absent.includes(id)));
   const neededCount = Math.min(Math.max(2, compared.minIsr), returned.length + absent.length);
   const best = mostRecent(returned).map(({ member }) => member);
@@ -112,21 +108,6 @@ function findCorruptEpochs(
   return { corrupt: idsOf(ahead), witnesses };
 }
 
-/**
- * A segment of another partition or a corrupt epoch can make a log the most recent one (rows 66, 98). A log is
- * therefore left out if only its part without a proof makes it win. Either its host is the faulty one, or it has never
- * confirmed a record of that part (R13). As after any known fault, a third member is awaited in its place. Two such
- * logs cannot both be faulty, and count like any others.
- */
-function withoutUnproven(returned: readonly ReturnedMember[]): readonly ReturnedMember[] {
-  const [best] = mostRecent(returned.filter(({ provenEnd }) => provenEnd === undefined));
-  const doubted = returned.filter((each) => {
-    if (best?.end === undefined || each.provenEnd === undefined) return false;
-    return compare(each, best) > 0 && compareLogEnds(best.end, each.provenEnd) >= 0;
-  });
-  return doubted.length === 1 ? returned.filter((each) => each !== doubted[0]) : returned;
-}
-
 function isOutdated({ leaderEpoch }: LogEnd, { abandonedEpochs, firstEpoch = 0 }: ComparedPartition): boolean {
   if (leaderEpoch >= 0 && leaderEpoch < firstEpoch) return true;
   return isAbandoned(leaderEpoch, abandonedEpochs);
@@ -148,9 +129,5 @@ function mostRecent(returned: readonly ReturnedMember[]): readonly ReturnedMembe
  */
 function compare(a: ReturnedMember, b: ReturnedMember): number {
   if (a.end === undefined || b.end === undefined) return Number(a.end === undefined) - Number(b.end === undefined);
-  return (
-    compareLogEnds(a.end, b.end) ||
-    Number(b.isDamaged) - Number(a.isDamaged) ||
-    Number(a.provenEnd === undefined) - Number(b.provenEnd === undefined)
-  );
+  return compareLogEnds(a.end, b.end) || Number(b.isDamaged) - Number(a.isDamaged);
 }

@@ -19,7 +19,7 @@ async function dirtyWorld(seed: string): Promise<{ world: LogWorld; log: Partiti
   const log = await world.open();
   // All reads go to disk.
   world.tailBytes = 0;
-  await world.complete(log.leaderEpochs.assign(0, 0));
+  await world.complete(log.assignEpoch(0, 0));
   for (let i = 0; i < 40; i++) {
     // Some keys are never replaced, so that a cleaned segment can begin with its original batch.
     const records = [{ key: i % 7 === 0 ? `once-${i}` : `k${i % 5}`, value: `${i}`.padEnd(50 + (i % 3) * 40, '.') }];

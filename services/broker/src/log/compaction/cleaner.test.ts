@@ -19,7 +19,7 @@ async function openLeader(world: LogWorld): Promise<PartitionLog> {
   // All reads go to disk.
   world.tailBytes = 0;
   const log = await world.open();
-  await world.complete(log.leaderEpochs.assign(0, 0));
+  await world.complete(log.assignEpoch(0, 0));
   return log;
 }
 
@@ -234,7 +234,7 @@ describe('against a naive model', () => {
               await world.simulation.runFor(step.ms);
               break;
             case 'epoch':
-              await world.complete(log.leaderEpochs.assign(log.latestEpoch + 1, log.logEndOffset));
+              await world.complete(log.assignEpoch(log.latestEpoch + 1, log.logEndOffset));
               break;
             case 'lose epochs':
             case 'stop': {
@@ -247,7 +247,7 @@ describe('against a naive model', () => {
               world.losesProofs = step.kind === 'lose epochs';
               log = await world.open();
               await world.complete(log.acceptSegments());
-              await world.complete(log.leaderEpochs.assign(log.latestEpoch + 1, log.logEndOffset));
+              await world.complete(log.assignEpoch(log.latestEpoch + 1, log.logEndOffset));
               break;
             }
           }
@@ -419,7 +419,7 @@ describe('followers', () => {
     const leader = await openLeader(world);
     await fill(world, leader, 100, 3);
     await cleanAll(world, leader);
-    await world.complete(leader.leaderEpochs.assign(4, leader.logEndOffset));
+    await world.complete(leader.assignEpoch(4, leader.logEndOffset));
     await fill(world, leader, 20, 3);
     return leader;
   }

@@ -31,19 +31,10 @@ export interface CleanerSettings {
   readonly ioBytesPerSecondMax: number;
 }
 
-/** Stores the offset up to which each log has been cleaned across restarts (`cleaner-offset-checkpoint`). */
-export interface CleanerCheckpoint {
-  /** Returns 0 if the offset is unknown. The whole log then counts as dirty, which is always safe. */
-  cleanedTo(log: PartitionLog): number;
-  /** Called after the swaps are durable. */
-  logCleaned(log: PartitionLog, offset: number): Promise<void>;
-}
-
 export interface LogCleanerOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'workers'>;
   readonly logger: Logger;
   readonly logs: () => Iterable<PartitionLog>;
-  readonly checkpointOf: (log: PartitionLog) => CleanerCheckpoint | undefined;
   readonly highWatermarkOf: (log: PartitionLog) => number | undefined;
   /** Returns undefined if the log must not be compacted now. */
   readonly permitOf: (log: PartitionLog) => CompactionPermit | undefined;
@@ -134,19 +125,16 @@ export class LogCleaner {
   }
 
   async #dirtiest(except: ReadonlySet<PartitionLog>): Promise<LogToClean | undefined> {
-    const { logs, checkpointOf, highWatermarkOf, permitOf } = this.#options;
+    const { logs, highWatermarkOf, permitOf } = this.#options;
     let best: LogToClean | undefined;
     this.counts.maxDirtyRatio = 0;
     for (const log of [...logs()]) {
       if (this.#isStopped) throw new Stopped();
       const highWatermark = isCompacted(log.config) ? highWatermarkOf(log) : undefined;
-      const cleanedTo = checkpointOf(log)?.cleanedTo(log);
-      if (highWatermark === undefined || cleanedTo === undefined || except.has(log) || this.#uncleanable.has(log)) {
-        continue;
-      }
+      if (highWatermark === undefined || except.has(log) || this.#uncleanable.has(log)) continue;
       const permit = permitOf(log);
       if (permit === undefined) continue;
-      const bounds = { highWatermark, cleanedTo, nowMs: permit.nowMs };
+      const bounds = { highWatermark, cleanedTo: log.facts.cleanedTo ?? 0, nowMs: permit.nowMs };
       const target = await this.#guarded(log, () => findLogToClean(log, bounds));
       if (target === undefined) continue;
       this.counts.maxDirtyRatio = Math.max(this.counts.maxDirtyRatio, target.ratio);
@@ -158,7 +146,7 @@ export class LogCleaner {
   /** Returns false when the log must not be tried again in this round. */
   async #cleanLog(target: LogToClean): Promise<boolean> {
     const { log } = target;
-    const { runtime, settings, logger, checkpointOf } = this.#options;
+    const { runtime, settings, logger } = this.#options;
     const startMs = runtime.clock.monotonicMs();
     const permit = this.#options.permitOf(log);
     if (permit === undefined) return false;
@@ -177,7 +165,7 @@ export class LogCleaner {
     }
     this.#count(result);
     const { endOffset, bytesBefore, bytesAfter } = result;
-    await this.#guarded(log, async () => checkpointOf(log)?.logCleaned(log, endOffset));
+    log.cleaned(endOffset);
     const tookMs = Math.round(runtime.clock.monotonicMs() - startMs);
     logger.info({ directory: log.directory, endOffset, bytesBefore, bytesAfter, tookMs }, 'log cleaned');
     return endOffset > target.firstDirtyOffset;

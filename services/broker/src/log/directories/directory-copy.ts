@@ -1,7 +1,6 @@
 import { type Disk, type DiskFile, isDiskError } from '@naru/runtime';
-import { isLeftover } from '../leftover-files.ts';
 import { ReadBuffer } from '../segment/read-buffer.ts';
-import { logSuffix } from '../segment/segment.ts';
+import { isLeftover, logSuffix } from '../segment/segment.ts';
 
 /** A large file is synced in steps, because one large sync would delay the syncs of other logs. */
 const syncBytes = 8_388_608;

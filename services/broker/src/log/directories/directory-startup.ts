@@ -13,7 +13,6 @@ import {
 } from './directory-set.ts';
 import { assertDistinct, type FoundDirectory, missingMount, surveyDirectory } from './directory-survey.ts';
 import { reconcileLogs, type StorageParts } from './reconcile-logs.ts';
-import { quarantineSharedIds } from './shared-topic-ids.ts';
 
 /** Opens and recovers the data directories concurrently, and detects directories that were lost, added or returned. */
 export class DirectoryStartup {
@@ -32,7 +31,6 @@ export class DirectoryStartup {
     const found = options.several === undefined ? await this.#openOnly() : await this.#openAll();
     await this.#each(directories.online, (directory) => loadLogs(directory, registry, options));
     this.#assertUsable();
-    await quarantineSharedIds(this.#parts);
     const before = mergeDirectorySets(found.flatMap(({ set }) => set ?? []));
     const storageId = await this.#storageId(found, before);
     if (before === undefined && options.several === undefined) return storageId;
@@ -89,7 +87,7 @@ export class DirectoryStartup {
   }
 
   async #open(path: string): Promise<LogDirectory> {
-    const { options, directories, registry } = this.#parts;
+    const { options, directories } = this.#parts;
     const { runtime, logger, brokerId, clusterId, journalBytes } = options;
     const directory = await LogDirectory.open({
       disk: runtime.disk,
@@ -102,7 +100,6 @@ export class DirectoryStartup {
       clusterId,
       journalBytes,
       isListedElsewhere: (name) => directories.online.some(({ expected }) => expected.entryOf(name) !== undefined),
-      onCheckpointDue: registry.onCheckpointDue,
       onFailure: (error) => directories.at(path) && directories.failed(error),
     });
     directories.add(directory);

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import type { Disk } from '@naru/runtime';
 import { futureName, incomingMarkFile, partitionDirectoryName } from '../files/partition-directory.ts';
-import { isLeftover } from '../leftover-files.ts';
 import type { LogDirectory } from '../log-directory.ts';
 import { keyOf, type LogRegistry } from '../log-registry.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import { isLeftover } from '../segment/segment.ts';
 import { ignoreShortage } from '../shortage.ts';
 import { type CopyPace, DirectoryCopy } from './directory-copy.ts';
 import type { MovableDirectory } from './movable-directory.ts';
@@ -90,7 +90,8 @@ export class LogMove {
     this.#files.onChange = undefined;
     copy.close();
     if (this.#original !== undefined) {
-      await ignoreShortage(target.writeCheckpoints());
+      await ignoreShortage(target.expected.update(target.logs));
+      await ignoreShortage(target.checkpointHighWatermarks(() => undefined));
       await this.#disk.remove(this.#original);
       await source.expected.remove(this.#name);
       await ignoreShortage(source.forget(log.topic, log.partition));
@@ -116,7 +117,7 @@ export class LogMove {
     await removeIncomingMark(this.#disk, this.copy.path);
     // The log is no longer registered if its old directory has failed in the meantime.
     if (this.#registry.dataDirectoryOf(this.log) === undefined) return;
-    this.target.takeCheckpoints(this.log, this.source);
+    this.target.takeHighWatermark(this.log, this.source);
     this.#registry.remove(this.log);
     this.#registry.add(this.log, this.target);
     this.#original = original;

@@ -1,8 +1,6 @@
 import { groupBy } from '@naru/runtime';
 import type { MissingLog } from '../expected-logs.ts';
-import { writeDamageMark } from '../files/damage-mark.ts';
 import { partitionDirectoryName } from '../files/partition-directory.ts';
-import { isCorruptCopy } from '../files/topic-identity.ts';
 import type { LogDirectory } from '../log-directory.ts';
 import type { LogLifecycle } from '../log-lifecycle.ts';
 import type { AssignedLog, LogManagerOptions, LogName } from '../log-manager-options.ts';
@@ -72,8 +70,11 @@ export async function reconcileLogs(parts: StorageParts, evidence: Evidence): Pr
 
 /** Whether a directory has closed exactly this log cleanly, and no longer has it. */
 function wasMovedFrom(source: LogDirectory, { topic, partition, topicId, logEndOffset }: PartitionLog): boolean {
-  const isMissing = source.expected.missing.get(partitionDirectoryName(topic, partition))?.topicId === topicId;
-  return isMissing && source.cleanShutdown !== undefined && source.recoveryPointOf(topic, partition) === logEndOffset;
+  const name = partitionDirectoryName(topic, partition);
+  const isMissing = source.expected.missing.get(name)?.topicId === topicId;
+  return (
+    isMissing && source.cleanShutdown !== undefined && source.expected.entryOf(name)?.recoveryPoint === logEndOffset
+  );
 }
 
 function keyOfLog({ topicId, partition }: LogName): string {
@@ -83,13 +84,11 @@ function keyOfLog({ topicId, partition }: LogName): string {
 /** Positive if `a` is the better copy. A damaged copy that had more records wins, so that its loss is reported. */
 function compareCopies(a: Copy, b: Copy): number {
   const epochOf = ({ log }: Copy): number => (log.damage ? -1 : log.leaderEpochs.epochOf(log.logEndOffset - 1));
-  const endOf = ({ log, directory }: Copy): number =>
-    Math.max(log.logEndOffset, directory.recoveryPointOf(log.topic, log.partition));
   return (
     Number(b.isIncoming) - Number(a.isIncoming) ||
     Number(b.isStale) - Number(a.isStale) ||
     (epochOf(a) >= 0 && epochOf(b) >= 0 ? epochOf(a) - epochOf(b) : 0) ||
-    endOf(a) - endOf(b) ||
+    a.log.knownEndOffset - b.log.knownEndOffset ||
     Number(a.log.damage === undefined) - Number(b.log.damage === undefined)
   );
 }
@@ -111,7 +110,7 @@ async function keepBest(parts: StorageParts, best: Copy, others: readonly Copy[]
   }
   // The original may still exist in the absent directory, and may have received more records.
   if (best.isIncoming && directories.hasOffline) return directories.setOffline([best.log]);
-  if (best.isStale || (best.isIncoming && evidence.isIncomplete)) await markOutdated(parts, best.log);
+  if (best.isStale || (best.isIncoming && evidence.isIncomplete)) await markOutdated(best.log);
   if (best.isIncoming) await removeIncomingMark(disk, best.log.directory);
 }
 
@@ -123,25 +122,20 @@ async function forgetMoved(parts: StorageParts, directory: LogDirectory, seen: S
     const isRepeated = seen.has(`${name}/${topicId}`);
     seen.add(`${name}/${topicId}`);
     if (log === undefined && !isRepeated) continue;
-    if (log && log.logEndOffset < directory.recoveryPointOf(topic, partition)) await markOutdated(parts, log);
+    if (log && log.logEndOffset < (directory.expected.entryOf(name)?.recoveryPoint ?? 0)) await markOutdated(log);
     await ignoreShortage(directory.forget(topic, partition));
     await directory.expected.remove(name);
   }
 }
 
-/** A corrupt topic id is corrected later. Its log would then be intact, and still be reported as missing. */
 function findLog(registry: LogRegistry, name: MissingLog): PartitionLog | undefined {
   const { topicId: wanted } = name;
-  return registry
-    .findByName(name)
-    .find(({ topicId }) => wanted === undefined || topicId === wanted || isCorruptCopy(topicId, wanted));
+  return registry.findByName(name).find(({ topicId }) => wanted === undefined || topicId === wanted);
 }
 
-async function markOutdated({ options }: StorageParts, log: PartitionLog): Promise<void> {
+async function markOutdated(log: PartitionLog): Promise<void> {
   const reason = 'a more recent copy of this log was in another data directory';
-  const damage = { offset: log.logEndOffset, file: log.directory, position: 0, reason };
-  await writeDamageMark(options.runtime.disk, log.directory, damage);
-  log.reportDamage(damage);
+  await log.condemn({ offset: log.logEndOffset, file: log.directory, position: 0, reason });
 }
 
 /** While a directory is offline, its replicas wait for it. The replicas of a lost directory are fetched again. */

@@ -1,6 +1,8 @@
+import type { Logger } from '@naru/observability';
 import { crc32c } from '@naru/record';
 import { type Disk, isDiskError } from '@naru/runtime';
 import { StorageError } from '../log-errors.ts';
+import { classifyName } from './partition-directory.ts';
 
 /** A file with more lines is not a checkpoint file. */
 const linesMax = 10_000_000;
@@ -101,6 +103,23 @@ export class OffsetCheckpoint {
     });
     for (const name of foreign) offsets.delete(name);
     return { offsets, checksum: 'right', ...(foreign.length > 0 && { foreign }) };
+  }
+
+  /** Like `read`, but a corrupt file is logged and counts as empty, so that it stops no broker (rows 58, 64). */
+  async readUsable(logger: Logger): Promise<Map<string, number>> {
+    const file = this.path;
+    const found = await this.read().catch((error: unknown) => {
+      if (!(error instanceof StorageError) || error.code !== 'unreadable') throw error;
+    });
+    if (found?.foreign !== undefined)
+      logger.warn(
+        { file, partitions: found.foreign },
+        'ignored the checkpointed offsets of other topics with the same names',
+      );
+    const hasValidNames = [...(found?.offsets.keys() ?? [])].every((name) => classifyName(name).kind === 'partition');
+    if (found !== undefined && found.checksum !== 'wrong' && hasValidNames) return found.offsets;
+    logger.warn({ file }, 'ignored a corrupt checkpoint file');
+    return new Map();
   }
 
   #ownerOf(name: string): number | undefined {

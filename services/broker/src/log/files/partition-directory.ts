@@ -1,10 +1,8 @@
 import type { Disk } from '@naru/runtime';
-import { readIfExists } from './checkpoint-file.ts';
 
-export const partitionMetadataFile = 'partition.metadata';
 /** Marks the target of a move between data directories until the original is gone. */
 export const incomingMarkFile = 'incoming';
-/** See `createJournalDirectory`. No partition has this name, because partition numbers have no leading zero. */
+/** No partition has this name, because partition numbers have no leading zero. */
 export const journalDirectoryName = 'journal-format-03';
 
 /**
@@ -66,34 +64,10 @@ function withSuffix(name: string, uniqueId: string, suffix: string): string {
   return name.slice(0, fileNameBytesMax - end.length) + end;
 }
 
-/** The topic id in `partition.metadata` (KIP-516); undefined when the file is missing or unreadable. */
-export async function readTopicId(disk: Disk, directory: string): Promise<string | undefined> {
-  const bytes = await readIfExists(disk, `${directory}/${partitionMetadataFile}`);
-  if (bytes === undefined) return undefined;
-  return /^version: 0\ntopic_id: ([A-Za-z0-9_-]{22})\n$/.exec(Buffer.from(bytes).toString('utf8'))?.[1];
-}
-
-/** Returns the text at the position of the topic id, if a corrupt file has the expected length. */
-export async function readCorruptTopicId(disk: Disk, directory: string): Promise<string | undefined> {
-  const bytes = await readIfExists(disk, `${directory}/${partitionMetadataFile}`);
-  const text = Buffer.from(bytes ?? []).toString('latin1');
-  return text.length === textOf('').length + 22 ? text.slice(-23, -1) : undefined;
-}
-
-export async function writeTopicId(disk: Disk, directory: string, topicId: string): Promise<void> {
-  await disk.replaceFile(`${directory}/${partitionMetadataFile}`, Buffer.from(textOf(topicId)));
-}
-
-/** Writes the file into a new directory without a sync, so a power loss can leave it incomplete. */
-export async function writeUnsyncedTopicId(disk: Disk, directory: string, topicId: string): Promise<void> {
-  const file = await disk.open(`${directory}/${partitionMetadataFile}`, { create: true });
-  try {
-    file.append([Buffer.from(textOf(topicId))]);
-  } finally {
-    await file.close();
-  }
-}
-
-function textOf(topicId: string): string {
-  return `version: 0\ntopic_id: ${topicId}\n`;
+/** Creates a directory in a data directory unless it exists. Throws `DiskError`. */
+export async function makeSubdirectory(disk: Disk, dataDirectory: string, name: string): Promise<void> {
+  if ((await disk.stat(`${dataDirectory}/${name}`)) !== undefined) return;
+  // Fails if the data directory has disappeared, which the next call would create again.
+  await disk.list(dataDirectory);
+  await disk.makeDirectory(`${dataDirectory}/${name}`);
 }

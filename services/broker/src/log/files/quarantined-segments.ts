@@ -3,7 +3,7 @@ import { StorageError } from '../log-errors.ts';
 import { scanBatches } from '../segment/batch-scan.ts';
 import { logSuffix, segmentName } from '../segment/segment.ts';
 import { recoveryBytes } from '../shortage.ts';
-import { strayName, writeTopicId } from './partition-directory.ts';
+import { strayName } from './partition-directory.ts';
 
 const chunkBytes = 1_048_576;
 
@@ -21,7 +21,7 @@ interface Part {
  */
 export async function quarantineSegments(
   { disk, random }: { readonly disk: Disk; readonly random: Random },
-  { directory, topicId }: { readonly directory: string; readonly topicId: string },
+  { directory }: { readonly directory: string },
   offset: number,
 ): Promise<string> {
   const target = strayPathOf(directory, random);
@@ -33,8 +33,7 @@ export async function quarantineSegments(
       throw new DiskError('full', target, `${bytes} bytes would fill the disk`);
     await disk.makeDirectory(target);
     for (const part of parts) await copy(disk, part, `${target}/${segmentName(part.baseOffset)}${logSuffix}`);
-    // This also syncs the directory.
-    await writeTopicId(disk, target, topicId);
+    await disk.syncDirectory(target);
     return target;
   } catch (error) {
     if (!isDiskError(error)) throw error;

@@ -1,5 +1,5 @@
 import { assert, type Disk, type DiskFile, type Random } from '@naru/runtime';
-import { journalDirectoryName, partitionMetadataFile } from '../files/partition-directory.ts';
+import { journalDirectoryName } from '../files/partition-directory.ts';
 import { blockBytes, type FrameBuilder, generationBytes } from './journal-format.ts';
 
 /** The largest step in which a file grows ahead of its frames. */
@@ -13,25 +13,6 @@ export function journalDirectoryIn(dataDirectory: string): string {
 
 export function journalPathsIn(dataDirectory: string): readonly string[] {
   return ['0', '1'].map((name) => `${journalDirectoryIn(dataDirectory)}/${name}.journal`);
-}
-
-/**
- * These empty directories make releases without a journal refuse the data directory. They take the journal for a
- * partition. Releases up to 0.2.0 fail to read its `partition.metadata`, and 0.3.0 fails to restore that file from the
- * topic id. A version number would not stop 0.3.0, which rebuilds the files that it does not understand.
- */
-const obstacles = [partitionMetadataFile, 'needs-naru-0-4-or-more.topicid'];
-
-/** Creates the directory of the journal unless it exists. */
-export async function createJournalDirectory(disk: Disk, dataDirectory: string): Promise<void> {
-  const directory = journalDirectoryIn(dataDirectory);
-  if ((await disk.stat(directory)) === undefined) {
-    // Fails if the data directory has disappeared, which the next call would create again.
-    await disk.list(dataDirectory);
-    await disk.makeDirectory(directory);
-  }
-  const names = await disk.list(directory);
-  for (const name of obstacles) if (!names.includes(name)) await disk.makeDirectory(`${directory}/${name}`);
 }
 
 /**

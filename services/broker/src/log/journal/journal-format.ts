@@ -1,4 +1,5 @@
 import { type BatchHeader, batchLayout, crc32c, readInt64, writeInt64 } from '@naru/record';
+import type { Random } from '@naru/runtime';
 
 /**
  * Frames start and end at multiples of this size. A write therefore never touches a page that an earlier sync has made
@@ -16,12 +17,17 @@ const entryLayout = { leaseId: 0, baseOffset: 16, position: 24, length: 32, byte
 /** The part of a batch header that identifies the batch: its leader epoch, its magic byte and its CRC. */
 export const anchorAt = batchLayout.partitionLeaderEpoch;
 export const anchorBytes = batchLayout.attributes - anchorAt;
-export const epochBytes = 4;
+/** The position of an entry that is a record of the log's state. No segment is that large. */
+export const stateRecordPosition = Number.MAX_SAFE_INTEGER;
+
+/** In hexadecimal. */
+export function newLeaseId(random: Random): string {
+  return Buffer.from(random.nextBytes(leaseIdBytes)).toString('hex');
+}
 
 /**
  * States that a segment has these bytes at this position. An entry without bytes revokes the lease. An entry of
  * `anchorBytes` is an *anchor*: it identifies the batch that the next entry follows, and is checked instead of written.
- * An entry of `epochBytes` is a leader epoch that starts at `baseOffset`.
  */
 export interface JournalEntry {
   readonly leaseId: Buffer;

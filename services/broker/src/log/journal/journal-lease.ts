@@ -2,24 +2,12 @@ import type { GroupCommit } from '../group-commit.ts';
 import { StorageError } from '../log-errors.ts';
 import type { LogParts } from '../log-parts.ts';
 import type { Segment } from '../segment/segment.ts';
-import { leaseIdBytes } from './journal-format.ts';
-
-const markSuffix = '.journalid';
-const markPattern = new RegExp(`^[0-9a-f]{${2 * leaseIdBytes}}\\${markSuffix}$`);
-
-/** The name of the marker file, in the partition directory, without which the entries of a lease are not replayed. */
-export function leaseMarkOf(leaseId: Buffer): string {
-  return leaseId.toString('hex') + markSuffix;
-}
-
-export function isLeaseMark(name: string): boolean {
-  return markPattern.test(name);
-}
 
 /**
- * A period in which one log uses the journal. During a lease, the log only appends to its segments or deletes whole
- * segments, so every entry of the lease stays true, and entries can be replayed in any order and any number of times.
- * Every other change of the segments ends the lease first (`JournalLink.endLease`). See row 76.
+ * One log's use of the journal. The id of a lease is in the log's state, and lasts while the log only appends to its
+ * segments or deletes whole segments. Every entry with that id therefore stays true, and entries can be replayed in any
+ * order and any number of times. Every other change of the segments ends the lease first (`JournalLink.endLease`). See
+ * row 76.
  */
 export class JournalLease {
   readonly id: Buffer;
@@ -27,17 +15,20 @@ export class JournalLease {
   state: 'active' | 'ending' | 'ended' = 'active';
   /** The size of the entries since the last sync of the segments began. */
   unsyncedBytes = 0;
-  /** The segment that was active during the last sync. Its name and the marker file are durable. */
-  namedSegment: Segment | undefined;
+  /** The segment that was active during the last sync. Its name is durable. */
+  namedSegment: Segment;
   readonly #parts: LogParts;
   readonly #commit: GroupCommit;
   /** The journal has all batches from this offset to the log end. */
   #startOffset: number;
-  /** The journal has all changes of the leader epochs from their checkpoint to this version. */
-  #epochsVersion = -1;
+  /** The journal has all records of the state from the last synced one to this one. */
+  #sequence = 0;
+  /** The last record of the state that has an entry. */
+  #lastSequence = 0;
 
-  constructor(id: Buffer, parts: LogParts, commit: GroupCommit) {
-    this.id = id;
+  constructor(parts: LogParts, commit: GroupCommit, namedSegment: Segment) {
+    this.id = Buffer.from(parts.state.facts.lease, 'hex');
+    this.namedSegment = namedSegment;
     this.#parts = parts;
     this.#commit = commit;
     this.#startOffset = parts.bounds.logEndOffset;
@@ -51,30 +42,28 @@ export class JournalLease {
     return this.#parts.bounds.flushedOffset === this.endOffset;
   }
 
-  /** Whether a sync of the journal makes the whole log durable. The journal has only batches and new epochs. */
+  /** Whether a sync of the journal makes the batches of the log and the records of its state durable. */
   get coversLog(): boolean {
-    const { bounds, segments, leaderEpochs, compactionMark, aborted } = this.#parts;
+    const { bounds, segments, state } = this.#parts;
     if (this.state !== 'active' || this.#startOffset > bounds.flushedOffset) return false;
-    if (this.namedSegment !== segments.active) return false;
-    const hasEpochs = !leaderEpochs.isDirty || this.#epochsVersion === leaderEpochs.version;
-    return hasEpochs && compactionMark.isDurable && aborted.isDurable;
+    return this.namedSegment === segments.active && (state.isSynced || this.#sequence === state.sequence);
   }
 
-  /** Called when the latest change of the leader epochs has an entry. */
-  epochAdded(): void {
-    const { version, writtenVersion } = this.#parts.leaderEpochs;
-    if (Math.max(writtenVersion, this.#epochsVersion) === version - 1) this.#epochsVersion = version;
+  /** Whether a replay could apply the latest record of the state, because it would have all earlier ones. */
+  get acceptsRecord(): boolean {
+    const { sequence, syncedSequence } = this.#parts.state;
+    return this.state === 'active' && Math.max(syncedSequence, this.#sequence) === sequence - 1;
   }
 
-  /** Called when the epochs that the checkpoint lacks have durable marker files. */
-  epochsRecovered(): void {
-    this.#epochsVersion = this.#parts.leaderEpochs.version;
+  /** Called before the latest record of the state gets its entry. */
+  recordAdded(): void {
+    this.#sequence = this.#lastSequence = this.#parts.state.sequence;
   }
 
-  /** Called when the log has batches or epochs that the journal does not have. */
+  /** Called when the log has batches or records that the journal does not have. */
   bypassed(): void {
     this.#startOffset = this.endOffset;
-    this.#epochsVersion = -1;
+    this.#sequence = 0;
   }
 
   /** Called after a sync of the journal that began while the lease covered the log up to `offset`. */
@@ -86,16 +75,16 @@ export class JournalLease {
 
   /** Whether the log depends on its entries below `offset`. */
   needsEntriesBelow(offset: number): boolean {
-    const { bounds, leaderEpochs } = this.#parts;
-    return this.state !== 'ended' && (bounds.syncedOffset < offset || leaderEpochs.hasMarks);
+    const { bounds, state } = this.#parts;
+    return this.state !== 'ended' && (bounds.syncedOffset < offset || state.syncedSequence < this.#lastSequence);
   }
 
-  /** Syncs the segments. Rejects only if the log still needs its entries. */
+  /** Syncs the segments and the state. Rejects only if the log still needs its entries. */
   async writeBack(): Promise<void> {
     try {
       await this.#commit.flush();
     } catch (error) {
-      // A full disk fails only the steps after the sync of the segments, and a log that has lost a file is replaced.
+      // A full disk fails only the steps after these syncs, and a log that has lost a file is replaced.
       const isIrrelevant = error instanceof StorageError && (error.code === 'full' || error.code === 'damaged');
       if (!isIrrelevant && this.state !== 'ended') throw error;
     }

@@ -1,22 +1,21 @@
 import type { Logger } from '@naru/observability';
-import { batchHeaderBytes, readInt32, readInt64 } from '@naru/record';
-import { type Disk, type DiskFile, isDiskError, joinBytes, releaseBytes } from '@naru/runtime';
-import type { EpochStart } from '../files/epoch-marks.ts';
+import { batchHeaderBytes, readInt64 } from '@naru/record';
+import { type Disk, type DiskFile, groupBy, isDiskError, joinBytes, releaseBytes } from '@naru/runtime';
 import { UnreadableError } from '../log-errors.ts';
 import { scanBatches } from '../segment/batch-scan.ts';
 import { logSuffix, segmentName } from '../segment/segment.ts';
-import { journalPathsIn } from './journal-file.ts';
+import { journalDirectoryIn, journalPathsIn } from './journal-file.ts';
 import {
   type Anchor,
+  anchorAt,
   anchorBytes,
   blockBytes,
   decodeFrame,
-  epochBytes,
   frameBytesMax,
   generationOf,
   type JournalEntry,
+  stateRecordPosition,
 } from './journal-format.ts';
-import { isLeaseMark, leaseMarkOf } from './journal-lease.ts';
 
 /** The part of a file that is in memory at a time. Its entries for one segment share a write. */
 const windowBytes = 8 * frameBytesMax;
@@ -24,12 +23,13 @@ const windowBytes = 8 * frameBytesMax;
 /** A partition directory as startup has found it. */
 export interface ReplayTarget {
   readonly directory: string;
-  readonly files: readonly string[];
+  /** In hexadecimal. */
+  readonly lease: string;
   readonly recoveryPoint: number;
   /** Called if a segment has other batches than those that its entries follow. That ends the replay of this log. */
-  readonly onOtherHistory: (file: string) => Promise<void>;
-  /** Called for each leader epoch that the checkpoint of the log may lack. */
-  readonly onEpoch: (start: EpochStart) => Promise<void>;
+  readonly onOtherHistory: (file: string) => void;
+  /** Called for each entry that is neither a batch nor an anchor. Its bytes are valid only during the call. */
+  readonly onOtherEntry: (entry: JournalEntry) => void;
 }
 
 /**
@@ -44,18 +44,16 @@ export async function replayJournal(
   dataDirectory: string,
   targets: readonly ReplayTarget[],
 ): Promise<void> {
-  // An operator's copy of a partition directory has the same marker file as the original.
-  const writers = new Map<string, SegmentWriter[]>();
-  for (const target of targets) {
-    for (const mark of target.files.filter(isLeaseMark)) {
-      writers.set(mark, [...(writers.get(mark) ?? []), new SegmentWriter(disk, target)]);
-    }
-  }
-  if (writers.size === 0) return;
+  if (targets.length === 0 || (await disk.stat(journalDirectoryIn(dataDirectory))) === undefined) return;
+  // An operator's copy of a partition directory has the same lease as the original.
+  const writers = groupBy(
+    targets.map((target) => new SegmentWriter(disk, target)),
+    ({ target }) => target.lease,
+  );
   const paths = journalPathsIn(dataDirectory);
   for (const file of paths) {
     const reason = await readJournal(disk, file, (entries) => {
-      for (const { leaseId, bytes } of entries) if (bytes.length === 0) writers.delete(leaseMarkOf(leaseId));
+      for (const { leaseId, bytes } of entries) if (bytes.length === 0) writers.delete(leaseId.toString('hex'));
     });
     if (reason === undefined) continue;
     logger.error({ file, reason }, 'the journal is damaged; after a power failure, logs may lack their last records');
@@ -64,7 +62,8 @@ export async function replayJournal(
   try {
     for (const file of paths) {
       await readJournal(disk, file, async (entries) => {
-        for (const entry of entries) for (const each of writers.get(leaseMarkOf(entry.leaseId)) ?? []) each.add(entry);
+        for (const entry of entries)
+          for (const each of writers.get(entry.leaseId.toString('hex')) ?? []) each.add(entry);
         await Promise.all(all.map((each) => each.drain()));
       });
     }
@@ -127,25 +126,24 @@ interface Run {
 class SegmentWriter {
   writtenBytes = 0;
   readonly #disk: Disk;
-  readonly #target: ReplayTarget;
+  readonly target: ReplayTarget;
   readonly #files = new Map<number, DiskFile>();
   readonly #runs: Run[] = [];
-  readonly #epochs: EpochStart[] = [];
   #anchor: Anchor | undefined;
   #hasEnded = false;
 
   constructor(disk: Disk, target: ReplayTarget) {
     this.#disk = disk;
-    this.#target = target;
+    this.target = target;
   }
 
   add(entry: JournalEntry): void {
     const { baseOffset, position, bytes } = entry;
     const anchor = this.#anchor;
     this.#anchor = bytes.length === anchorBytes ? entry : undefined;
-    if (bytes.length === epochBytes && baseOffset >= this.#target.recoveryPoint)
-      this.#epochs.push({ epoch: readInt32(bytes, 0), startOffset: baseOffset });
-    if (bytes.length < batchHeaderBytes || readInt64(bytes, 0) < this.#target.recoveryPoint) return;
+    if (this.#anchor !== undefined) return;
+    if (position === stateRecordPosition || bytes.length < batchHeaderBytes) return this.target.onOtherEntry(entry);
+    if (readInt64(bytes, 0) < this.target.recoveryPoint) return;
     let run = this.#runs.at(-1);
     if (run?.baseOffset !== baseOffset || run.end !== position) {
       run = { baseOffset, position, anchor, chunks: [], end: position };
@@ -156,7 +154,6 @@ class SegmentWriter {
   }
 
   async drain(): Promise<void> {
-    for (const start of this.#epochs.splice(0)) await this.#target.onEpoch(start);
     for (const run of this.#runs.splice(0)) {
       if (this.#hasEnded) return;
       await this.#write(run).catch((error: unknown) => {
@@ -167,12 +164,12 @@ class SegmentWriter {
   }
 
   async #write(run: Run): Promise<void> {
-    const path = `${this.#target.directory}/${segmentName(run.baseOffset)}${logSuffix}`;
+    const path = `${this.target.directory}/${segmentName(run.baseOffset)}${logSuffix}`;
     const file = this.#files.get(run.baseOffset) ?? this.#disk.openNow(path);
     this.#files.set(run.baseOffset, file);
     if (await hasOtherHistory(file, run)) {
       this.#hasEnded = true;
-      return this.#target.onOtherHistory(path);
+      return this.target.onOtherHistory(path);
     }
     const bytes = joinBytes(run.chunks);
     try {
@@ -191,15 +188,19 @@ class SegmentWriter {
 }
 
 /**
- * Whether the run would complete other batches to a well-formed log (row 98). Invalid bytes before the run are a hole,
- * which other entries fill or recovery reports.
+ * Whether the run would complete other batches to a well-formed log, or hide their start (row 98). Invalid bytes are a
+ * hole, which entries fill or recovery reports.
  */
-async function hasOtherHistory(file: DiskFile, { anchor, baseOffset, position }: Run): Promise<boolean> {
-  if (anchor === undefined || file.size < position) return false;
+async function hasOtherHistory(file: DiskFile, run: Run): Promise<boolean> {
+  const { baseOffset, position, chunks } = run;
+  const first = chunks[0]?.subarray(anchorAt, anchorAt + anchorBytes);
+  const anchor = position === 0 && first ? { position: anchorAt, bytes: first } : run.anchor;
+  if (anchor === undefined || file.size < Math.max(position, batchHeaderBytes)) return false;
   const found = await file.read(anchor.position, anchorBytes).catch((error: unknown) => {
     if (!(error instanceof UnreadableError)) throw error;
   });
   if (found === undefined || Buffer.compare(found, anchor.bytes) === 0) return false;
-  const before = { position: 0, offset: baseOffset, end: position, mayHaveGaps: true };
-  return (await scanBatches(file, before, () => undefined)).bad === undefined;
+  const before = { position: 0, offset: baseOffset, end: position || file.size, mayHaveGaps: true };
+  const scan = await scanBatches(file, before, (_, at) => (position === 0 && at > 0 ? 'one is enough' : undefined));
+  return position === 0 ? scan.position > 0 : scan.bad === undefined;
 }

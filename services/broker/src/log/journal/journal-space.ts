@@ -1,7 +1,8 @@
 import { type Disk, isDiskError, isDiskShortage, type Random } from '@naru/runtime';
+import { journalDirectoryName, makeSubdirectory } from '../files/partition-directory.ts';
 import { GroupCommit } from '../group-commit.ts';
 import { ignoreShortage } from '../shortage.ts';
-import { createJournalDirectory, JournalFile, journalDirectoryIn, journalPathsIn } from './journal-file.ts';
+import { JournalFile, journalDirectoryIn, journalPathsIn } from './journal-file.ts';
 import { blockBytes, type FrameBuilder } from './journal-format.ts';
 import type { JournalLease } from './journal-lease.ts';
 import { WriteBack } from './write-back.ts';
@@ -18,8 +19,6 @@ export interface JournalSpaceOptions {
   readonly path: string;
   /** `log.journal.bytes`. */
   readonly journalBytes: number;
-  /** Called when logs were written back, so that their recovery points can advance. */
-  readonly onCheckpointDue: () => void;
 }
 
 interface Half {
@@ -122,7 +121,6 @@ export class JournalSpace {
     const previous = this.#previous;
     if (previous !== undefined && !this.#isClosed) {
       await previous.logs.finish();
-      this.#options.onCheckpointDue();
       this.#previous = undefined;
       await previous.file.close();
     }
@@ -136,7 +134,7 @@ export class JournalSpace {
       const totalBytes = Math.min(journalBytes, diskShareMax * (await disk.totalBytes(path)));
       const capacityBytes = blockBytes * Math.max(1, Math.floor(totalBytes / 2 / blockBytes));
       const unused = journalPathsIn(path).find((each) => each !== this.#current?.file.path) as string;
-      await createJournalDirectory(disk, path);
+      await makeSubdirectory(disk, path, journalDirectoryName);
       this.#spare = await JournalFile.empty(this.#options, unused, capacityBytes);
       if (this.#current === undefined) this.rotate();
     }

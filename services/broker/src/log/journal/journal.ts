@@ -1,6 +1,6 @@
 import { assert, type Clock, soon, type Timer, type Timers } from '@naru/runtime';
 import { BypassRule } from './bypass-rule.ts';
-import { type Anchor, FrameBuilder, leaseIdBytes } from './journal-format.ts';
+import { type Anchor, FrameBuilder } from './journal-format.ts';
 import type { JournalLease } from './journal-lease.ts';
 import { JournalSpace, type JournalSpaceOptions } from './journal-space.ts';
 import { OverlapRule } from './overlap-rule.ts';
@@ -101,10 +101,6 @@ export class Journal {
     this.#state = 'running';
   }
 
-  newLeaseId(): Buffer {
-    return Buffer.from(this.#options.random.nextBytes(leaseIdBytes));
-  }
-
   /** Copies an append that is smaller than the threshold of `bypass`. */
   add(lease: JournalLease, baseOffset: number, position: number, bytes: Uint8Array, anchor?: Anchor): void {
     assert(lease.state !== 'ended' || bytes.length === 0, 'only its revocation follows the end of a lease');
@@ -144,7 +140,7 @@ export class Journal {
     return this.#next.ended;
   }
 
-  /** Records the end of a lease, in case its marker file is restored from a copy. Never rejects. */
+  /** Records the end of a lease, in case an earlier state is restored from a copy. Never rejects. */
   async revoke(lease: JournalLease): Promise<void> {
     if (!this.isAvailable) return;
     this.add(lease, 0, 0, noBytes);

@@ -19,7 +19,7 @@ const of = (sequence: number, count = 1, producerId = 7): ProducerBatchFields =>
 async function opened(seed: string): Promise<{ world: LogWorld; log: PartitionLog }> {
   const world = new LogWorld(seed);
   const log = await world.open();
-  await world.complete(log.leaderEpochs.assign(0, 0));
+  await world.complete(log.assignEpoch(0, 0));
   return { world, log };
 }
 
@@ -223,7 +223,7 @@ test('C4: after any stops, truncations and deletions, the state equals a replay 
               batches = [];
             keep(log.logEndOffset);
             epoch++;
-            await world.complete(log.leaderEpochs.assign(epoch, log.logEndOffset));
+            await world.complete(log.assignEpoch(epoch, log.logEndOffset));
             break;
           }
           case 'delete':
@@ -238,7 +238,7 @@ test('C4: after any stops, truncations and deletions, the state equals a replay 
             if (log.state.kind === 'damaged') await world.complete(log.lifecycle.truncateTo(permit, log.logEndOffset));
             keep(log.logEndOffset);
             epoch++;
-            await world.complete(log.leaderEpochs.assign(epoch, log.logEndOffset));
+            await world.complete(log.assignEpoch(epoch, log.logEndOffset));
             break;
         }
         expect(comparable(log.producers)).toEqual(comparable(replayed(batches)));

@@ -1,12 +1,12 @@
 import type { Logger } from '@naru/observability';
 import type { BatchHeader } from '@naru/record';
 import type { Clock, Disk } from '@naru/runtime';
-import type { FileProofs } from '../files/file-proofs.ts';
-import { offsetBefore } from '../files/marker-files.ts';
 import type { AbortedTransaction, EndOffset, LogDamage } from '../log-types.ts';
 import { type BadBatch, scanBatches } from '../segment/batch-scan.ts';
-import { logSuffix, type Segment, segmentName } from '../segment/segment.ts';
+import { logSuffix, offsetBefore, type Segment, segmentName } from '../segment/segment.ts';
 import { ignoreFullDisk } from '../shortage.ts';
+import { readDerived, removeDerived, writeDerived } from '../state/derived-files.ts';
+import type { StateFile } from '../state/state-file.ts';
 import { decodeProducerSnapshot, encodeProducerSnapshot, unreplicatedIn } from './producer-snapshot-format.ts';
 import { ProducerState } from './producer-state.ts';
 import type { ProducerAccount } from './producer-table.ts';
@@ -19,6 +19,7 @@ export interface ProducerStateStoreOptions {
   readonly disk: Disk;
   readonly logger: Logger;
   readonly directory: string;
+  readonly state: StateFile;
   readonly memory?: ProducerAccount | undefined;
 }
 
@@ -36,7 +37,6 @@ export interface ProducerStateStoreOptions {
 export class ProducerStateStore {
   readonly state: ProducerState;
   readonly #options: ProducerStateStoreOptions;
-  readonly #proofs: FileProofs;
   /** Offsets of the snapshot files, ascending. */
   #offsets: number[] = [];
   /** During recovery, the state reflects all batches below this offset. */
@@ -46,9 +46,8 @@ export class ProducerStateStore {
   /** When a check first found the newest snapshot outdated. */
   #outdatedMs: number | undefined;
 
-  constructor(options: ProducerStateStoreOptions, proofs: FileProofs) {
+  constructor(options: ProducerStateStoreOptions) {
     this.state = new ProducerState(options.memory);
-    this.#proofs = proofs;
     this.#options = options;
   }
 
@@ -76,9 +75,8 @@ export class ProducerStateStore {
    * has read every batch up to the end.
    */
   async open(segments: readonly Segment[], logEndOffset: number, clock: Clock): Promise<LogDamage | undefined> {
-    const loaded = this.#offsets.at(-1) ?? 0;
     await this.removeAbove(logEndOffset);
-    if (this.#position === logEndOffset && this.#proofs.fitsEpochs(nameOf(loaded), loaded)) return undefined;
+    if (this.#position === logEndOffset) return undefined;
     return this.rebuild(segments, logEndOffset, clock);
   }
 
@@ -110,7 +108,7 @@ export class ProducerStateStore {
    */
   async checkpoint(logEndOffset: number, segments: readonly Segment[]): Promise<void> {
     if (this.#offsets.at(-1) === logEndOffset) {
-      return this.#proofs.rewrite(nameOf(logEndOffset), logEndOffset, this.#encode());
+      return writeDerived(this.#options.state, nameOf(logEndOffset), this.#encode());
     }
     // Snapshots would accumulate in memory while the disk is full.
     if (this.#pending.length === 0) this.take(logEndOffset);
@@ -119,7 +117,7 @@ export class ProducerStateStore {
     // The oldest snapshot may be the only one from which the aborted transactions of its segment can be rebuilt.
     for (const offset of this.#offsets.slice(1, -2)) {
       if (starts.has(offset) || offset >= logEndOffset) continue;
-      await this.#proofs.remove(nameOf(offset));
+      await removeDerived(this.#options.state, nameOf(offset));
       this.#offsets = this.#offsets.filter((each) => each !== offset);
     }
   }
@@ -127,7 +125,7 @@ export class ProducerStateStore {
   /** Writes the snapshots that were taken. Throws `DiskError`. */
   async persist(): Promise<void> {
     for (let next = this.#pending[0]; next !== undefined; next = this.#pending[0]) {
-      await this.#proofs.write(nameOf(next.offset), next.offset, next.content);
+      await writeDerived(this.#options.state, nameOf(next.offset), next.content);
       this.#offsets.push(next.offset);
       this.#pending.shift();
     }
@@ -137,7 +135,7 @@ export class ProducerStateStore {
   async removeAbove(offset: number): Promise<void> {
     this.#pending = this.#pending.filter((snapshot) => snapshot.offset <= offset);
     const removed = this.#offsets.filter((each) => each > offset);
-    for (const each of removed) await this.#proofs.remove(nameOf(each));
+    for (const each of removed) await removeDerived(this.#options.state, nameOf(each));
     if (removed.length > 0) await this.#options.disk.syncDirectory(this.#options.directory);
     this.#offsets = this.#offsets.filter((each) => each <= offset);
   }
@@ -155,7 +153,7 @@ export class ProducerStateStore {
   async removeBelow(offset: number): Promise<void> {
     const kept = this.#offsets.filter((each, i) => each >= offset || i === this.#offsets.length - 1);
     for (const each of this.#offsets) {
-      if (!kept.includes(each)) await this.#proofs.remove(nameOf(each));
+      if (!kept.includes(each)) await removeDerived(this.#options.state, nameOf(each));
     }
     this.#offsets = kept;
   }
@@ -167,7 +165,7 @@ export class ProducerStateStore {
   async removeBetween(after: number, before: number): Promise<void> {
     const newest = this.#offsets.at(-1);
     const removed = this.#offsets.filter((each) => each > after && each < before && each !== newest);
-    for (const each of removed) await this.#proofs.remove(nameOf(each));
+    for (const each of removed) await removeDerived(this.#options.state, nameOf(each));
     this.#offsets = this.#offsets.filter((each) => !removed.includes(each));
   }
 
@@ -182,7 +180,7 @@ export class ProducerStateStore {
       await ignoreFullDisk(this.persist());
       if ((this.#offsets.at(-1) ?? -1) < offset) return false;
     }
-    for (const each of this.#offsets) if (each < offset) await this.#proofs.remove(nameOf(each));
+    for (const each of this.#offsets) if (each < offset) await removeDerived(this.#options.state, nameOf(each));
     this.#offsets = this.#offsets.filter((each) => each >= offset);
     await this.#options.disk.syncDirectory(this.#options.directory);
     return true;
@@ -236,7 +234,7 @@ export class ProducerStateStore {
   async #loadNewest(state: ProducerState, upTo = Number.POSITIVE_INFINITY): Promise<number> {
     for (const offset of this.#offsets.toReversed()) {
       if (offset > upTo) continue;
-      const bytes = await this.#proofs.read(nameOf(offset), offset);
+      const bytes = await readDerived(this.#options.state, nameOf(offset));
       const entries = bytes === undefined ? undefined : decodeProducerSnapshot(bytes);
       if (bytes !== undefined && entries !== undefined) {
         state.load(entries, unreplicatedIn(bytes));
@@ -244,7 +242,7 @@ export class ProducerStateStore {
       }
       const path = `${this.#options.directory}/${nameOf(offset)}`;
       this.#options.logger.warn({ path }, 'ignored a producer snapshot that is unreadable or belongs to another log');
-      await this.#proofs.remove(nameOf(offset));
+      await removeDerived(this.#options.state, nameOf(offset));
       this.#offsets = this.#offsets.filter((each) => each !== offset);
     }
     state.clear();
@@ -262,7 +260,7 @@ async function visitBatches(
   range: { readonly from: number; readonly end: EndOffset },
   visit: (batch: Uint8Array) => void,
 ): Promise<BadBatch | undefined> {
-  if (segment.nextOffset <= range.from || segment.isEmpty) return undefined;
+  if (segment.nextOffset <= range.from || segment.baseOffset >= range.end || segment.isEmpty) return undefined;
   const { baseOffset: offset, sizeBytes: end, mayHaveGaps } = segment;
   const start = { position: 0, offset, end, mayHaveGaps };
   const { bad } = await scanBatches(await segment.file(), start, (header, _, batch) => {

@@ -1,6 +1,4 @@
 import type { Disk, Random } from '@naru/runtime';
-import { removeEmptyProof } from '../files/file-proofs.ts';
-import { writeTopicId } from '../files/partition-directory.ts';
 import { strayPathOf } from '../files/quarantined-segments.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import type { RemovalPermit } from '../removal-permit.ts';
@@ -12,8 +10,11 @@ import {
   segmentName,
   timeIndexSuffix,
 } from '../segment/segment.ts';
-import { cleanedSuffix, repairedSuffix } from '../segment/segment-swap.ts';
-import { transactionIndexSuffix } from '../transactions/abort-mark.ts';
+import { cleanedSuffix, swapSuffix } from '../segment/segment-swap.ts';
+import { describeSegment } from '../state/description.ts';
+import { type LogChange, numbersIn, without } from '../state/facts.ts';
+import { StateFile } from '../state/state-file.ts';
+import { transactionIndexSuffix } from '../transactions/transaction-index-format.ts';
 
 /** The offsets of one damaged or missing segment. */
 export interface DamagedRange {
@@ -70,15 +71,16 @@ export async function emptyRange(_: RemovalPermit, { segment, sizeBytes }: Damag
 }
 
 /**
- * Runs while the log is closed. Quarantines the damaged file, and gives the replacement the name of `firstOffset`. The
- * files that were derived from the damaged batches are removed first. Returns the path of the quarantine, if any.
+ * Runs while the log is closed. Quarantines the damaged file, and gives the replacement the name of `firstOffset`, and
+ * describes it in the state, together with `change`. The files that were derived from the damaged batches are removed
+ * first. Returns the path of the quarantine, if any.
  */
 export async function installReplacement(
   _: RemovalPermit,
   { disk, random }: { readonly disk: Disk; readonly random: Random },
-  { directory, topicId }: { readonly directory: string; readonly topicId: string },
-  { baseOffset }: DamagedRange,
-  firstOffset: number,
+  directory: string,
+  { baseOffset, later }: DamagedRange,
+  { firstOffset, change }: { readonly firstOffset: number; readonly change?: LogChange },
 ): Promise<string | undefined> {
   const old = `${directory}/${segmentName(baseOffset)}`;
   let replacement = `${directory}/${replacementName}`;
@@ -89,18 +91,24 @@ export async function installReplacement(
   else {
     if (firstOffset === baseOffset) {
       // Until the last rename, only the replacement has the salvaged batches, so recovery must not remove it.
-      await disk.rename(replacement, old + logSuffix + repairedSuffix);
+      await disk.rename(replacement, old + logSuffix + swapSuffix);
       await disk.syncDirectory(directory);
-      replacement = old + logSuffix + repairedSuffix;
+      replacement = old + logSuffix + swapSuffix;
     }
     await disk.makeDirectory(path);
     await disk.rename(old + logSuffix, `${path}/${segmentName(baseOffset)}${logSuffix}`);
-    await writeTopicId(disk, path, topicId);
+    await disk.syncDirectory(path);
   }
   const target = `${directory}/${segmentName(firstOffset)}${logSuffix}`;
   // The log may now start with its next segment.
   if ((await disk.stat(target)) === undefined) await disk.rename(replacement, target);
   await disk.syncDirectory(directory);
-  await removeEmptyProof(disk, directory, segmentName(baseOffset) + logSuffix);
+  const state = await StateFile.read(disk, directory);
+  const end = later[0]?.baseOffset ?? Number.POSITIVE_INFINITY;
+  const replaced = numbersIn(state?.facts.segments ?? {}).filter((each) => each >= baseOffset && each < end);
+  const source = { path: target, baseOffset: firstOffset, mayHaveGaps: true };
+  const { firstCrc, extent } = firstOffset < end ? await describeSegment(disk, source) : {};
+  const segments = { ...without(replaced), ...(extent && { [firstOffset]: { firstCrc, extent } }) };
+  await state?.save({ ...change, segments }).finally(() => state.close());
   return path;
 }

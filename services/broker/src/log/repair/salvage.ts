@@ -6,11 +6,7 @@ import {
   computeBatchCrc,
   currentMagic,
 } from '@naru/record';
-import type { Disk } from '@naru/runtime';
-import { leaderEpochFile } from '../leader-epochs.ts';
-import { LogStartMark } from '../log-start-mark.ts';
 import type { PartitionLog } from '../partition-log.ts';
-import type { RemovalPermit } from '../removal-permit.ts';
 import { findValidBatch, type ScanResult, scanBatches } from '../segment/batch-scan.ts';
 import { logSuffix } from '../segment/segment.ts';
 import type { DamagedRange } from './damaged-range.ts';
@@ -36,25 +32,27 @@ export async function salvageRange(
 ): Promise<Salvaged> {
   const { segment, baseOffset, sizeBytes } = range;
   const [next] = range.later;
-  const { leaderEpochs, damage, disk } = log;
+  const { leaderEpochs, disk } = log;
   let offset = baseOffset;
   let lostCount = 0;
-  let epoch = leaderEpochs.epochOf(baseOffset);
   let isAfterFlaw = false;
   const fillUpTo = (end: number): void => {
     lostCount += Math.max(0, end - offset);
-    for (; offset < end; offset = Math.min(end, offset + offsetsPerBatchMax))
-      append(emptyBatch(offset, Math.min(end - offset, offsetsPerBatchMax), epoch));
+    while (offset < end) {
+      const nextEpoch = leaderEpochs.entries.find(({ startOffset }) => startOffset > offset)?.startOffset ?? end;
+      const count = Math.min(end, nextEpoch, offset + offsetsPerBatchMax) - offset;
+      append(emptyBatch(offset, count, leaderEpochs.epochOf(offset)));
+      offset += count;
+    }
   };
   const visit = (header: BatchHeader, _: number, bytes: Uint8Array): string | undefined => {
     const isPlaced = isAfterFlaw || segment.mayHaveGaps || header.baseOffset === offset;
     if (!isPlaced || header.lastOffset >= (next?.baseOffset ?? Number.POSITIVE_INFINITY)) return 'a corrupt offset';
-    // The CRC does not cover the epoch. Up to the damage, the checkpoint knows it.
-    const known = header.baseOffset <= (damage?.offset ?? -1) ? leaderEpochs.epochOf(header.baseOffset) : -1;
-    epoch = Math.max(epoch, known < 0 ? header.partitionLeaderEpoch : known);
     if (isAfterFlaw) fillUpTo(header.baseOffset);
     const batch = Buffer.from(bytes);
-    batch.writeInt32BE(epoch, batchLayout.partitionLeaderEpoch);
+    // The CRC does not cover the epoch, but the state has it.
+    const known = leaderEpochs.epochOf(header.lastOffset);
+    if (known >= 0) batch.writeInt32BE(known, batchLayout.partitionLeaderEpoch);
     append(batch);
     isAfterFlaw = false;
     offset = header.lastOffset + 1;
@@ -89,17 +87,6 @@ export async function surveyLoss(log: PartitionLog, range: DamagedRange, knownEn
   return found;
 }
 
-/** Runs while the log is closed. Recovery then takes the epochs from the batches, and starts at `startOffset`. */
-export async function adoptSalvaged(
-  _: RemovalPermit,
-  disk: Disk,
-  directory: string,
-  startOffset: number,
-): Promise<void> {
-  await disk.remove(`${directory}/${leaderEpochFile}`);
-  if (startOffset > 0) await new LogStartMark(await disk.list(directory), disk, directory).move(startOffset);
-}
-
 const offsetsPerBatchMax = 0x7fff_ffff;
 
 /** Its timestamp is 0, so that it does not delay the retention of its segment. */
@@ -107,7 +94,7 @@ function emptyBatch(baseOffset: number, count: number, epoch: number): Uint8Arra
   const batch = Buffer.alloc(batchHeaderBytes);
   batch.writeBigInt64BE(BigInt(baseOffset), batchLayout.baseOffset);
   batch.writeInt32BE(batchHeaderBytes - batchLengthPrefixBytes, batchLayout.batchLength);
-  batch.writeInt32BE(Math.max(0, epoch), batchLayout.partitionLeaderEpoch);
+  batch.writeInt32BE(epoch, batchLayout.partitionLeaderEpoch);
   batch[batchLayout.magic] = currentMagic;
   batch.writeInt32BE(count - 1, batchLayout.lastOffsetDelta);
   // The producer id, the producer epoch and the base sequence are -1.

@@ -1,25 +1,25 @@
 import type { BatchHeader } from '@naru/record';
+import type { SegmentExtent } from '../state/facts.ts';
 import { discontinuity, scanBatches } from './batch-scan.ts';
-import type { SegmentRecord } from './compaction-mark.ts';
 import type { Segment } from './segment.ts';
-import { addToOffsetsSum } from './segment-content.ts';
+import { addToSum } from './segment-content.ts';
 
 /**
  * Checks the base offsets of a segment, which no CRC covers. If gaps are allowed, a corrupt offset cannot be detected
  * from a single batch. It can be detected from all batches of the segment, because they then overlap or the sum of
- * their offsets differs from the sum in the `CompactionMark` (row 68).
+ * their offsets differs from the sum in the state (row 68).
  */
 export class OffsetCheck {
   readonly #segment: Segment;
   #nextOffset: number;
   #sizeBytes = 0;
   #sum = 0;
-  readonly #recorded: SegmentRecord | undefined;
+  readonly #recorded: SegmentExtent | undefined;
 
   constructor(segment: Segment) {
     this.#segment = segment;
     this.#nextOffset = segment.baseOffset;
-    this.#recorded = segment.place.mark.recordOf(segment.baseOffset);
+    this.#recorded = segment.mayHaveGaps ? segment.place.state.facts.segments[segment.baseOffset]?.extent : undefined;
   }
 
   /**
@@ -34,11 +34,10 @@ export class OffsetCheck {
     const overlap = discontinuity(baseOffset, this.#nextOffset, this.#segment.mayHaveGaps);
     this.#nextOffset = lastOffset + 1;
     this.#sizeBytes += sizeBytes;
-    this.#sum = addToOffsetsSum(this.#sum, lastOffset);
-    const recorded = this.#recorded;
-    // The record does not apply if an earlier release has cleaned the segment since then.
-    const applies = recorded?.sizeBytes === this.#sizeBytes && recorded.nextOffset === this.#nextOffset;
-    return applies && recorded.offsetsSum !== this.#sum ? 'a batch has a corrupt base offset' : overlap;
+    this.#sum = addToSum(this.#sum, lastOffset);
+    const { bytes, endOffset, offsetsSum = this.#sum } = this.#recorded ?? {};
+    const applies = bytes === this.#sizeBytes && endOffset === this.#nextOffset;
+    return applies && offsetsSum !== this.#sum ? 'a batch has a corrupt base offset' : overlap;
   }
 }
 

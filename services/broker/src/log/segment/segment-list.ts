@@ -3,7 +3,8 @@ import { batchLayout, readInt64 } from '@naru/record';
 import { assert, binarySearch, type Disk, LazyMap, type Timers } from '@naru/runtime';
 import { budgetOf } from '../directories/space-budget.ts';
 import { type LogConfig, relativeOffsetMax, segmentAgeMaxMs, segmentBytesMax } from '../log-config.ts';
-import type { CompactionMark } from './compaction-mark.ts';
+import { numbersIn, without } from '../state/facts.ts';
+import type { StateFile } from '../state/state-file.ts';
 import { Segment } from './segment.ts';
 
 export interface SegmentListOptions {
@@ -11,7 +12,7 @@ export interface SegmentListOptions {
   readonly timers: Timers;
   readonly logger: Logger;
   readonly directory: string;
-  readonly mark: CompactionMark;
+  readonly state: StateFile;
   /** Counts the segments besides the first, for all logs of a broker. */
   readonly memory?: { furtherSegmentsCount: number } | undefined;
 }
@@ -78,9 +79,10 @@ export class SegmentList {
 
   /** Starts a new active segment at `baseOffset`. The next sync seals the previous segment. Throws `DiskError`. */
   add(baseOffset: number, config: LogConfig, nowMs: number): void {
-    const { disk, directory, mark } = this.#options;
-    const place = { disk, directory, mark, baseOffset, indexIntervalBytes: config['index.interval.bytes'] };
+    const { disk, directory, state } = this.#options;
+    const place = { disk, directory, state, baseOffset, indexIntervalBytes: config['index.interval.bytes'] };
     const segment = Segment.createNow(place, nowMs);
+    state.note({ segments: { [baseOffset]: {} } });
     const last = this.#segments.at(-1);
     if (last !== undefined) last.needsSeal = true;
     this.#splice(this.count, 0, segment);
@@ -90,11 +92,6 @@ export class SegmentList {
   /** Called after recovery if an earlier process has made the file names durable. */
   assumeSyncedDirectory(): void {
     this.#isDirectoryDirty = false;
-  }
-
-  /** Called when another file of the directory was created or removed. The next sync makes that durable. */
-  namesChanged(): void {
-    this.#isDirectoryDirty = true;
   }
 
   /** Older segments come first, so that there is never a gap on disk. See `SegmentFile.syncAppends` for the result. */
@@ -210,6 +207,19 @@ export class SegmentList {
 
   #syncDirectory(): Promise<void> {
     return this.#options.disk.syncDirectory(this.#options.directory);
+  }
+}
+
+/** Notes that the log has only these segments, and that they may have become shorter. */
+export function fitState(state: StateFile, segments: readonly Segment[]): void {
+  const present = new Set(segments.map(({ baseOffset }) => baseOffset));
+  const absent = numbersIn(state.facts.segments).filter((baseOffset) => !present.has(baseOffset));
+  if (absent.length > 0) state.note({ segments: without(absent) });
+  for (const segment of segments) {
+    const known = state.facts.segments[segment.baseOffset];
+    if (known === undefined) state.note({ segments: { [segment.baseOffset]: {} } });
+    else if ((known.extent?.bytes ?? 0) > segment.sizeBytes)
+      state.note({ segments: { [segment.baseOffset]: { ...known, extent: segment.extent } } });
   }
 }
 

@@ -1,10 +1,11 @@
 import type { Logger } from '@naru/observability';
-import { assert, type Disk, type DiskFile } from '@naru/runtime';
-import { writeDamageMark } from '../files/damage-mark.ts';
-import { scanBatches } from './batch-scan.ts';
+import { assert, type DiskFile, isDiskShortage } from '@naru/runtime';
+import { describeSegment } from '../state/description.ts';
+import { type LogChange, without } from '../state/facts.ts';
+import type { StateFile } from '../state/state-file.ts';
 import {
   baseOffsetOf,
-  deletedSuffix,
+  baseOffsetsIn,
   indexSuffix,
   logSuffix,
   Segment,
@@ -21,8 +22,8 @@ import { type IndexedBatch, SegmentContent } from './segment-content.ts';
  *
  * 1. `N.log.cleaned` and its indexes are written and synced. After a crash the old segments are still valid, and
  *    recovery removes the file.
- * 2. The file is renamed to `N.log.swap`, and the directory is synced. From now on the new content is complete and
- *    valid, and recovery finishes the remaining steps.
+ * 2. The file is renamed to `N.log.swap`, the directory is synced, and the state describes it in place of the old
+ *    segments. From now on, recovery finishes the remaining steps.
  * 3. The old segments are renamed to `.deleted`, and the directory is synced. Only now is it certain that the old
  *    `N.log` cannot reappear.
  * 4. `N.log.swap` is renamed to `N.log`, the indexes are renamed likewise, and the directory is synced.
@@ -32,8 +33,6 @@ import { type IndexedBatch, SegmentContent } from './segment-content.ts';
  */
 export const cleanedSuffix = '.cleaned';
 export const swapSuffix = '.swap';
-/** A complete replacement for a damaged segment. Recovery installs it if that segment was already quarantined. */
-export const repairedSuffix = `.repaired${cleanedSuffix}`;
 
 /** The number of bytes that are buffered for one write. */
 const writeBytes = 1024 * 1024;
@@ -46,7 +45,7 @@ export class CleanedSegment {
   #pending: Uint8Array[] = [];
   #pendingBytes = 0;
   #isOpen = true;
-  #recordsCount = 0;
+  #firstCrc: number | undefined;
 
   private constructor(place: SegmentPlace, file: DiskFile) {
     this.#place = place;
@@ -69,18 +68,10 @@ export class CleanedSegment {
     return this.#content.nextOffset;
   }
 
-  get offsetsSum(): number {
-    return this.#content.offsetsSum as number;
-  }
-
-  get recordsCount(): number {
-    return this.#recordsCount;
-  }
-
   /** The bytes are buffered, so they must not change before `write` or `finish` is called. Throws `DiskError`. */
   append(bytes: Uint8Array, batch: IndexedBatch): void {
     this.#content.add(batch, this.#place.indexIntervalBytes);
-    this.#recordsCount += batch.recordsCount;
+    this.#firstCrc ??= batch.crc;
     this.#pending.push(bytes);
     this.#pendingBytes += bytes.length;
     if (this.#pendingBytes >= writeBytes) this.write();
@@ -97,8 +88,14 @@ export class CleanedSegment {
     await this.#writeIndex(timeIndexSuffix, this.#content.times.encode());
   }
 
-  /** Performs steps 2 to 4. After a failure, only recovery can determine which steps completed. Throws `DiskError`. */
-  async takePlaceOf(old: readonly Segment[]): Promise<Segment> {
+  /**
+   * Performs steps 2 to 4. `record` saves the change of the state. If it lacks space, the result is undefined and
+   * nothing is replaced. After a failure, only recovery can determine which steps completed. Throws `DiskError`.
+   */
+  async takePlaceOf(
+    old: readonly Segment[],
+    record: (change: LogChange) => Promise<void>,
+  ): Promise<Segment | undefined> {
     const { disk, directory, baseOffset } = this.#place;
     const last = old.at(-1) as Segment;
     assert(old[0]?.baseOffset === baseOffset && this.nextOffset === last.nextOffset, 'a swap keeps the offset range');
@@ -106,6 +103,14 @@ export class CleanedSegment {
       disk.rename(pathOf(this.#place, from), pathOf(this.#place, to));
     await rename(logSuffix + cleanedSuffix, logSuffix + swapSuffix);
     await disk.syncDirectory(directory);
+    const facts = { firstCrc: this.#firstCrc, extent: this.#content.extent };
+    try {
+      await record({ segments: { ...without(old.map((each) => each.baseOffset)), [baseOffset]: facts } });
+    } catch (error) {
+      if (!isDiskShortage(error)) throw error;
+      await disk.remove(pathOf(this.#place, logSuffix + swapSuffix));
+      return undefined;
+    }
     for (const segment of old) await segment.renameToDeleted();
     await disk.syncDirectory(directory);
     await rename(logSuffix + swapSuffix, logSuffix);
@@ -116,7 +121,7 @@ export class CleanedSegment {
     return new Segment(this.#place, { sizeBytes, nextOffset, createdMs: last.createdMs });
   }
 
-  /** Removes the files of step 1. Not allowed after `takePlaceOf` was called. */
+  /** Removes the files of step 1. Not allowed after a swap. */
   async discard(): Promise<void> {
     if (this.#isOpen) await this.#file.close();
     this.#isOpen = false;
@@ -144,32 +149,18 @@ export class CleanedSegment {
 }
 
 /**
- * Called during recovery, before the segments are listed. Finishes interrupted swaps and removes incomplete `.cleaned`
- * files. It can itself be interrupted at any point. Returns true if records were lost, in which case the log has a
- * damage marker file. Throws `DiskError`.
+ * Called during recovery, before the segments are listed. Finishes interrupted swaps, removes incomplete `.cleaned`
+ * files, and returns the names that remain. It can itself be interrupted at any point. Throws `DiskError`.
  */
-export async function finishSwaps(
-  disk: Disk,
-  directory: string,
-  names: readonly string[],
-  logger: Logger,
-): Promise<boolean> {
+export async function finishSwaps(state: StateFile, names: readonly string[], logger: Logger): Promise<string[]> {
+  const { disk, directory } = state;
   for (const name of names) {
-    const replaced = name.endsWith(logSuffix + repairedSuffix) ? name.slice(0, -repairedSuffix.length) : undefined;
-    if (replaced !== undefined && !names.includes(replaced)) {
-      await disk.rename(`${directory}/${name}`, `${directory}/${replaced}`);
-      await disk.syncDirectory(directory);
-    } else if (name.endsWith(cleanedSuffix)) await disk.remove(`${directory}/${name}`);
+    const baseOffset = name.endsWith(swapSuffix) ? baseOffsetOf(name.slice(0, -swapSuffix.length)) : undefined;
+    if (name.endsWith(cleanedSuffix)) await disk.remove(`${directory}/${name}`);
+    else if (baseOffset !== undefined && (await finishSwap(state, baseOffset, baseOffsetsIn(names))))
+      logger.info({ directory, baseOffset }, 'finished the interrupted swap of a segment');
   }
-  let isDamaged = false;
-  for (const name of names) {
-    if (!name.endsWith(logSuffix + swapSuffix)) continue;
-    const logName = name.slice(0, -swapSuffix.length);
-    const baseOffset = baseOffsetOf(logName);
-    if (baseOffset === undefined) continue;
-    if (await finishSwap(disk, { directory, name, logName, baseOffset }, logger)) isDamaged = true;
-  }
-  return isDamaged;
+  return disk.list(directory);
 }
 
 /** Whether `finishSwaps` has work to do for this file. */
@@ -177,61 +168,30 @@ export function belongsToSwap(name: string): boolean {
   return name.endsWith(cleanedSuffix) || name.endsWith(swapSuffix);
 }
 
-interface FoundSwap {
-  readonly directory: string;
-  readonly name: string;
-  readonly logName: string;
-  readonly baseOffset: number;
-}
-
-async function finishSwap(disk: Disk, swap: FoundSwap, logger: Logger): Promise<boolean> {
-  const { directory, name, logName, baseOffset } = swap;
-  const endOffset = await endOfWhole(disk, swap);
-  const names = await disk.list(directory);
-  if (endOffset === undefined) {
-    // The file was synced before it got this name, so the disk damaged it later. The old segments can be used if all of
-    // them still exist.
-    const path = `${directory}/${name}`;
-    logger.error({ path }, 'cleaned segment is corrupt');
-    const isLost = !names.includes(logName) || names.some((other) => other.endsWith(logSuffix + deletedSuffix));
-    if (isLost) {
-      const reason = 'a cleaned segment is corrupt, and some of the segments that it was built from no longer exist';
-      await writeDamageMark(disk, directory, { offset: baseOffset, file: path, position: 0, reason });
-    }
-    if (names.includes(logName)) await disk.remove(path);
-    else await disk.rename(path, `${directory}/${logName}`);
-    await disk.syncDirectory(directory);
-    return isLost;
+/** A file that the state does not describe is kept only if it is the last copy, as after the quarantine of a repair. */
+async function finishSwap(state: StateFile, baseOffset: number, present: readonly number[]): Promise<boolean> {
+  const { disk, directory } = state;
+  const path = pathOf({ directory, baseOffset }, logSuffix + swapSuffix);
+  const { extent } = await describeSegment(disk, { path, baseOffset, mayHaveGaps: true });
+  const recorded = state.facts.segments[baseOffset]?.extent;
+  const isRecorded = (['bytes', 'endOffset', 'lastCrc'] as const).every((name) => extent[name] === recorded?.[name]);
+  if (!isRecorded && present.includes(baseOffset)) {
+    await disk.remove(path);
+    return false;
   }
-  // After a crash of the process, the new name may exist only in the page cache. It must be durable before the old
-  // segments are removed.
+  // After a crash of the process, the record and the new name may exist only in the page cache.
+  await state.sync();
   await disk.syncDirectory(directory);
-  for (const old of names.map(baseOffsetOf)) {
-    if (old === undefined || old < baseOffset || old >= endOffset) continue;
-    for (const suffix of segmentSuffixes) await disk.remove(`${directory}/${segmentName(old)}${suffix}`);
-  }
-  // This includes the indexes of an interrupted step 4, which are rebuilt from the batches.
-  for (const suffix of [indexSuffix, timeIndexSuffix]) {
-    await disk.remove(`${directory}/${segmentName(baseOffset)}${suffix}`);
+  const covered = present.filter((each) => isRecorded && each > baseOffset && each < extent.endOffset);
+  for (const old of [baseOffset, ...covered]) {
+    for (const suffix of segmentSuffixes) await disk.remove(pathOf({ directory, baseOffset: old }, suffix));
   }
   await disk.syncDirectory(directory);
-  await disk.rename(`${directory}/${name}`, `${directory}/${logName}`);
+  await disk.rename(path, pathOf({ directory, baseOffset }, logSuffix));
   await disk.syncDirectory(directory);
-  logger.info({ directory, baseOffset, endOffset }, 'finished the interrupted swap of a cleaned segment');
-  return false;
+  return true;
 }
 
-/** The offset after the last batch; undefined when the file is empty or has a corrupt batch. */
-async function endOfWhole(disk: Disk, { directory, name, baseOffset }: FoundSwap): Promise<number | undefined> {
-  const file = await disk.open(`${directory}/${name}`);
-  try {
-    const scan = await scanBatches(file, { position: 0, offset: baseOffset, mayHaveGaps: true }, () => undefined);
-    return scan.bad === undefined && scan.position > 0 ? scan.nextOffset : undefined;
-  } finally {
-    await file.close();
-  }
-}
-
-function pathOf({ directory, baseOffset }: SegmentPlace, suffix: string): string {
+function pathOf({ directory, baseOffset }: Pick<SegmentPlace, 'directory' | 'baseOffset'>, suffix: string): string {
   return `${directory}/${segmentName(baseOffset)}${suffix}`;
 }

@@ -12,8 +12,9 @@ import { currentPath } from '../directories/movable-directory.ts';
 import { budgetOf } from '../directories/space-budget.ts';
 import { readIfExists } from '../files/checkpoint-file.ts';
 import { ignoreFullDisk } from '../shortage.ts';
+import type { SegmentExtent } from '../state/facts.ts';
+import type { StateFile } from '../state/state-file.ts';
 import { type BadBatch, scanBatches } from './batch-scan.ts';
-import type { CompactionMark } from './compaction-mark.ts';
 import type { DeferralBudget } from './deferral-budget.ts';
 import { indexesMatch } from './index-check.ts';
 import { OffsetIndex } from './offset-index.ts';
@@ -35,11 +36,30 @@ export function segmentName(baseOffset: number): string {
   return String(baseOffset).padStart(offsetDigits, '0');
 }
 
+/** The offset in a file name with this suffix; undefined for other names. */
+export function offsetBefore(suffix: string, fileName: string): number | undefined {
+  const digits = fileName.slice(0, -suffix.length);
+  if (!fileName.endsWith(suffix) || !/^\d{20}$/.test(digits)) return undefined;
+  const offset = Number(digits);
+  return Number.isSafeInteger(offset) ? offset : undefined;
+}
+
 /** The base offset in the name of a `.log` file; undefined for other names. */
 export function baseOffsetOf(fileName: string): number | undefined {
-  const match = /^(\d{20})\.log$/.exec(fileName);
-  const offset = match === null ? undefined : Number(match[1]);
-  return offset !== undefined && Number.isSafeInteger(offset) ? offset : undefined;
+  return offsetBefore(logSuffix, fileName);
+}
+
+/** In ascending order. */
+export function baseOffsetsIn(names: readonly string[]): number[] {
+  return names.flatMap((name) => baseOffsetOf(name) ?? []).sort((a, b) => a - b);
+}
+
+/**
+ * Whether a file of a log remains from a deletion or a replacement. Recovery removes these files and may depend on any
+ * other file, so a move to another data directory must copy all others.
+ */
+export function isLeftover(name: string): boolean {
+  return name.endsWith(deletedSuffix) || name.endsWith('.tmp');
 }
 
 export interface SegmentPlace {
@@ -47,7 +67,7 @@ export interface SegmentPlace {
   readonly directory: string;
   readonly baseOffset: number;
   readonly indexIntervalBytes: number;
-  readonly mark: CompactionMark;
+  readonly state: StateFile;
 }
 
 /** Returns the reason why a batch is invalid at its position in the log, or undefined if it is valid. */
@@ -163,7 +183,20 @@ export class Segment {
 
   /** Whether compaction may have removed batches between others. */
   get mayHaveGaps(): boolean {
-    return this.place.mark.isSet;
+    return this.place.state.facts.removedBelow !== undefined;
+  }
+
+  get hasIndexFile(): boolean {
+    return this.#indexFiles !== 'none';
+  }
+
+  /** The content of a segment stays in memory until the state has its extent. */
+  get extent(): SegmentExtent {
+    return this.active.extent;
+  }
+
+  get isDescribed(): boolean {
+    return this.place.state.facts.segments[this.baseOffset]?.extent?.bytes === this.#sizeBytes;
   }
 
   get isOpen(): boolean {
@@ -206,7 +239,7 @@ export class Segment {
     if (file.size !== this.#sizeBytes) {
       throw new DiskError('not-found', file.path, `${file.path} has ${file.size} bytes instead of ${this.#sizeBytes}`);
     }
-    // The proof of a segment describes its first batch, so that batch is never deferred.
+    // A crash must leave no gap between segments, so the first batch is never deferred.
     const isDeferred =
       deferrals &&
       !this.isEmpty &&
@@ -239,7 +272,8 @@ export class Segment {
       const lastOffset = readInt64(records, at) + readInt32(records, at + batchLayout.lastOffsetDelta);
       const maxTimestampMs = readInt64(records, at + batchLayout.maxTimestamp);
       const recordsCount = readInt32(records, at + batchLayout.recordsCount);
-      content.add({ lastOffset, maxTimestampMs, sizeBytes, recordsCount }, this.place.indexIntervalBytes);
+      const crc = readInt32(records, at + batchLayout.crc) >>> 0;
+      content.add({ lastOffset, maxTimestampMs, sizeBytes, recordsCount, crc }, this.place.indexIntervalBytes);
       if (maxTimestampMs < readInt64(records, at + batchLayout.baseTimestamp))
         this.noteHeader(readBatchHeader(records, at));
       at += sizeBytes;
@@ -324,8 +358,8 @@ export class Segment {
     const content = await this.#scanAll();
     // The scan stops at a corrupt batch. The end of the segment does not change, and the next append continues there.
     if (content.sizeBytes < this.#sizeBytes) {
-      const bytesSinceEntry = this.#sizeBytes - content.sizeBytes;
-      content.resumeAt({ sizeBytes: this.#sizeBytes, nextOffset: this.#nextOffset, bytesSinceEntry });
+      const end = { ...(this.#content ?? content).extent, bytes: this.#sizeBytes, endOffset: this.#nextOffset };
+      content.resumeAt(end, this.#sizeBytes - content.sizeBytes);
     }
     this.#content = content;
     this.#outdateIndexFiles();
@@ -344,7 +378,7 @@ export class Segment {
 
   /** Closes the file of a sealed segment and drops its indexes, if they were not used since the last call. */
   async releaseIfIdle(): Promise<void> {
-    const isIdle = !this.#wasUsed && this.#readers === 0 && !this.isDirty && !this.needsSeal;
+    const isIdle = !this.#wasUsed && this.#readers === 0 && !this.isDirty && !this.needsSeal && this.isDescribed;
     this.#wasUsed = false;
     if (!isIdle) return;
     this.#content = undefined;
@@ -373,8 +407,8 @@ export class Segment {
    * Used after a clean shutdown. Scans from the last indexed batch, so that opening the log does not read the whole
    * segment. Returns false if the indexes do not match the batches. The caller must then use `rescan`.
    */
-  async resume(visit: BatchVisitor): Promise<boolean> {
-    const loaded = this.#indexFiles === 'none' ? undefined : await this.#readIndexFiles();
+  async resume(extent: SegmentExtent, visit: BatchVisitor): Promise<boolean> {
+    const loaded = await this.#readIndexFiles();
     if (loaded === undefined) return false;
     const file = await this.file();
     const position = loaded.offsets.last?.position ?? 0;
@@ -384,11 +418,7 @@ export class Segment {
       return visit(header, batch);
     });
     if (scan.bad !== undefined) return false;
-    loaded.resumeAt({
-      sizeBytes: scan.position,
-      nextOffset: scan.nextOffset,
-      bytesSinceEntry: scan.position - position,
-    });
+    loaded.resumeAt(extent, scan.position - position);
     loaded.firstTimestampMs = (await headerAt(file, 0))?.maxTimestampMs ?? -1;
     this.#become(loaded);
     this.#indexFiles = 'current';

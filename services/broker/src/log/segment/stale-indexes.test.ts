@@ -11,7 +11,7 @@ const append = (log: PartitionLog, timestampMs: number, valueBytes = 50) =>
 async function reopenedLog() {
   const world = new LogWorld('stale');
   const first = await world.open();
-  await world.complete(first.leaderEpochs.assign(1, 0));
+  await world.complete(first.assignEpoch(1, 0));
   append(first, 1_000);
   // The shutdown alone creates no index files for so small a segment.
   for (const segment of first.segments) await world.complete(segment.writeIndexes());
@@ -50,7 +50,7 @@ test.each([
 test('indexes that are rebuilt up to a corrupt batch do not move the end of the active segment', async () => {
   const world = new LogWorld('rebuilt');
   const log = await world.open();
-  await world.complete(log.leaderEpochs.assign(1, 0));
+  await world.complete(log.assignEpoch(1, 0));
   for (let i = 0; i < 3; i++) append(log, 1_000);
   await world.complete(log.flush());
   const batchBytes = log.sizeBytes / 3;
@@ -65,7 +65,7 @@ test('indexes that are rebuilt up to a corrupt batch do not move the end of the 
 async function halfIndexedLog({ endsOld = false } = {}) {
   const world = new LogWorld('half-indexed', { ...smallConfig, 'segment.ms': Number.MAX_SAFE_INTEGER });
   const first = await world.open();
-  await world.complete(first.leaderEpochs.assign(1, 0));
+  await world.complete(first.assignEpoch(1, 0));
   const nowMs = world.node.runtime.clock.wallMs();
   for (const timestampMs of [1_000, 2_000, nowMs]) append(first, timestampMs);
   const batchBytes = first.sizeBytes / 3;

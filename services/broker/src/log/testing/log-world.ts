@@ -1,6 +1,5 @@
 import { silentLogger } from '@naru/observability';
 import { BatchBuilder, type Compression } from '@naru/record';
-import { assert } from '@naru/runtime';
 import { createSimulation, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
 import type { CleanerSettings } from '../compaction/cleaner.ts';
 import { defaultLogConfig, type LogConfig } from '../log-config.ts';
@@ -50,8 +49,6 @@ export class LogWorld {
   /** High watermark of every log; default: the log end offset. */
   highWatermark: number | undefined;
   isFullyReplicated = true;
-  /** Set by a test that removes the proof of a segment. No crash may do that to durable batches (R13). */
-  losesProofs = false;
   #manager: LogManager | undefined;
 
   constructor(seed: number | string, config: LogConfig = smallConfig) {
@@ -71,17 +68,12 @@ export class LogWorld {
 
   async start(options: { readonly brokerId?: number; readonly clusterId?: string } = {}): Promise<LogManager> {
     if (!this.node.alive) this.node.restart();
-    const durable = [...(this.#manager?.logs ?? [])].map((log) => [log, log.flushedOffset] as const);
     this.#manager = await this.complete(
       LogManager.open({
         ...this.managerOptions(),
         ...options,
       }),
     );
-    for (const [before, flushedOffset] of this.losesProofs ? [] : durable) {
-      const { unprovenFrom = flushedOffset } = this.#manager.get(before.topicId, before.partition) ?? {};
-      assert(unprovenFrom >= flushedOffset, `durable batches from offset ${unprovenFrom} have no proof (R13)`);
-    }
     return this.#manager;
   }
 

@@ -1,25 +1,21 @@
 import type { Logger } from '@naru/observability';
-import { binarySearch, type Disk, LazyMap, LazySet } from '@naru/runtime';
-import type { FileProofs } from '../files/file-proofs.ts';
-import { offsetBefore } from '../files/marker-files.ts';
+import { binarySearch, LazyMap, LazySet } from '@naru/runtime';
 import { StorageError } from '../log-errors.ts';
 import type { LogHealth } from '../log-health.ts';
 import type { AbortedTransaction, EndOffset } from '../log-types.ts';
 import type { ProducerStateStore } from '../producers/producer-state-store.ts';
-import { type Segment, segmentName } from '../segment/segment.ts';
+import { offsetBefore, type Segment, segmentName } from '../segment/segment.ts';
 import type { SegmentList } from '../segment/segment-list.ts';
 import { ignoreFullDisk } from '../shortage.ts';
-import { type AbortMark, transactionIndexSuffix } from './abort-mark.ts';
-import { decodeTransactionIndex, encodeTransactionIndex } from './transaction-index-format.ts';
+import { readDerived, removeDerived, writeDerived } from '../state/derived-files.ts';
+import type { StateFile } from '../state/state-file.ts';
+import { decodeTransactionIndex, encodeTransactionIndex, transactionIndexSuffix } from './transaction-index-format.ts';
 
 export interface AbortedTransactionsOptions {
-  readonly disk: Disk;
   readonly logger: Logger;
-  readonly directory: string;
-  readonly abortMark: AbortMark;
+  readonly state: StateFile;
   readonly segments: SegmentList;
   readonly producers: ProducerStateStore;
-  readonly proofs: FileProofs;
   readonly health: LogHealth;
 }
 
@@ -45,8 +41,8 @@ const nothingFound: AbortedSearch = { kind: 'found', aborted: [] };
  * The aborted transactions of a log, for `read_committed` consumers. The entries of the active segment are in memory.
  * Every closed segment has an index file (`….txnindex`), which is loaded on demand.
  *
- * The files can always be rebuilt from the batches, so they are written lazily, and removed before their segment
- * changes. A crash can therefore lose an index, but never leaves an incorrect index.
+ * The files can always be rebuilt from the batches, so they are written lazily. The record of the state that changes a
+ * segment also withdraws its index, so a crash can lose an index, but never leaves an incorrect one.
  */
 export class AbortedTransactions {
   readonly #options: AbortedTransactionsOptions;
@@ -54,32 +50,30 @@ export class AbortedTransactions {
   readonly #bySegment = new WeakMap<Segment, SegmentAborts>();
   readonly #unwritten = new LazySet<Segment>();
   readonly #loading = new LazyMap<Segment, Promise<void>>();
-  /** Base offsets of the segments with an index file. */
-  readonly #files = new LazySet<number>();
 
   constructor(options: AbortedTransactionsOptions) {
     this.#options = options;
   }
 
+  /** From this offset on, every closed segment has an index. Undefined if the log has no ABORT marker. */
+  get #firstAbort(): number | undefined {
+    return this.#options.state.facts.firstAbort;
+  }
+
   /** Called before the first append, and after a truncation. Throws `DiskError`, `StorageError`. */
   async open(): Promise<void> {
-    const { disk, directory, abortMark: mark, segments } = this.#options;
-    if (mark.offset === undefined) return;
-    const names = await disk.list(directory);
-    this.#files.clear();
-    for (const name of names) {
-      const base = offsetBefore(transactionIndexSuffix, name);
-      if (base !== undefined) this.#files.add(base);
-    }
+    const { segments } = this.#options;
+    if (this.#firstAbort === undefined) return;
     const bases = new Set(segments.snapshot().map(({ baseOffset }) => baseOffset));
     await this.#removeFiles((base) => !bases.has(base));
-    if (segments.active.nextOffset > mark.offset) await this.load(segments.active);
+    if (segments.active.nextOffset > this.#firstAbort) await this.load(segments.active);
   }
 
   /** Called with the transactions that an append has aborted. */
   add(aborted: readonly AbortedTransaction[]): void {
     for (const transaction of aborted) {
-      this.#options.abortMark.note(transaction.markerOffset);
+      if (transaction.markerOffset < (this.#firstAbort ?? Number.POSITIVE_INFINITY))
+        this.#options.state.note({ firstAbort: transaction.markerOffset });
       const { active } = this.#options.segments;
       const known = this.#bySegment.get(active);
       if (known?.entries === undefined) this.#set(active, [transaction]);
@@ -101,23 +95,13 @@ export class AbortedTransactions {
   /** Called before the active segment is closed. */
   sealActive(): void {
     const { active } = this.#options.segments;
-    if (this.#options.abortMark.offset === undefined) return;
+    if (this.#firstAbort === undefined) return;
     if (!this.#bySegment.has(active)) this.#set(active, []);
     this.#unwritten.add(active);
   }
 
-  /** Whether records can count as durable without `persist`. */
-  get isDurable(): boolean {
-    return !this.#options.abortMark.isDirty;
-  }
-
-  /**
-   * Called before records count as durable. Writes the `AbortMark`, and the indexes of closed segments if the disk has
-   * space. Throws `DiskError`.
-   */
+  /** Writes the indexes of closed segments if the disk has space. Throws `DiskError`. */
   async persist(): Promise<void> {
-    const { abortMark: mark } = this.#options;
-    if (mark.isDirty) await mark.persist();
     if (this.#unwritten.size > 0) await ignoreFullDisk(this.#writeIndexes());
   }
 
@@ -126,8 +110,7 @@ export class AbortedTransactions {
       const entries = this.#bySegment.get(segment)?.entries;
       if (entries !== undefined && !segment.isGone) {
         const content = encodeTransactionIndex(entries, segment.nextOffset);
-        await this.#options.proofs.write(nameOf(segment.baseOffset), segment.nextOffset, content);
-        this.#files.add(segment.baseOffset);
+        await writeDerived(this.#options.state, nameOf(segment.baseOffset), content);
         const known = this.#bySegment.get(segment);
         if (known?.isSpilled && segment !== this.#options.segments.active) known.entries = undefined;
       }
@@ -140,13 +123,13 @@ export class AbortedTransactions {
    * above `from`. No transaction that begins below `end` may still be open.
    */
   find(from: number, end: EndOffset): AbortedSearch {
-    const { abortMark: mark, segments } = this.#options;
-    if (mark.offset === undefined) return nothingFound;
+    const { segments } = this.#options;
+    if (this.#firstAbort === undefined) return nothingFound;
     const aborted: AbortedTransaction[] = [];
     for (const segment of segments.from(from)) {
       const known = this.#bySegment.get(segment);
       if (known === undefined) {
-        if (segment === segments.active || segment.nextOffset <= mark.offset) continue;
+        if (segment === segments.active || segment.nextOffset <= this.#firstAbort) continue;
         return { kind: 'not-loaded', segment };
       }
       if (known.reach >= end) continue;
@@ -169,14 +152,11 @@ export class AbortedTransactions {
   }
 
   async #load(segment: Segment): Promise<void> {
-    const { proofs, logger, segments, producers, health } = this.#options;
+    const { state, logger, segments, producers, health } = this.#options;
     const path = segment.path(transactionIndexSuffix);
-    const bytes = await proofs.read(nameOf(segment.baseOffset), segment.nextOffset);
+    const bytes = await readDerived(state, nameOf(segment.baseOffset));
     const stored = bytes && decodeTransactionIndex(bytes, segment.nextOffset);
-    // An index from before a cleaning lists transactions whose marker was removed. These entries would hide committed
-    // records.
-    const countMax = segment.place.mark.countsOf(segment)?.abortsCount ?? Number.POSITIVE_INFINITY;
-    if (stored !== undefined && stored.length <= countMax) {
+    if (stored !== undefined) {
       this.#set(segment, stored);
       return;
     }
@@ -194,8 +174,7 @@ export class AbortedTransactions {
   }
 
   /**
-   * Called before the log is truncated inside `segment`, or before it is emptied. Durable when it resolves. Then `open`
-   * must be called.
+   * Called before the log is truncated inside `segment`, or before it is emptied. Then `open` must be called.
    */
   async removeFrom(segment: Segment): Promise<void> {
     // A load that ended later would bring back the entries of removed markers.
@@ -218,14 +197,13 @@ export class AbortedTransactions {
   }
 
   /**
-   * Called before cleaned segments are replaced. Removes their indexes, durably, and returns their entries for
+   * Called before cleaned segments are replaced. Removes their indexes, and returns their entries for
    * `replaced`.
    */
   async takeFrom(old: readonly Segment[]): Promise<readonly AbortedTransaction[]> {
-    const { abortMark: mark } = this.#options;
     const taken: AbortedTransaction[] = [];
     for (const segment of old) {
-      if (mark.offset === undefined || segment.nextOffset <= mark.offset) continue;
+      if (this.#firstAbort === undefined || segment.nextOffset <= this.#firstAbort) continue;
       if (this.#bySegment.get(segment)?.entries === undefined) await this.load(segment);
       taken.push(...(this.#bySegment.get(segment)?.entries ?? []));
     }
@@ -236,15 +214,14 @@ export class AbortedTransactions {
 
   /** `aborted`: the transactions whose marker is still in the cleaned segment. */
   replaced(cleaned: Segment, aborted: readonly AbortedTransaction[]): void {
-    const { abortMark: mark } = this.#options;
-    if (mark.offset === undefined || cleaned.nextOffset <= mark.offset) return;
+    if (this.#firstAbort === undefined || cleaned.nextOffset <= this.#firstAbort) return;
     this.#set(cleaned, [...aborted]);
     this.#unwritten.add(cleaned);
   }
 
   /** Frees the entries that were not used since the last call. */
   releaseIdle(): void {
-    if (this.#options.abortMark.offset === undefined) return;
+    if (this.#firstAbort === undefined) return;
     for (const segment of this.#options.segments.sealed()) {
       const known = this.#bySegment.get(segment);
       if (known === undefined || this.#unwritten.has(segment)) continue;
@@ -259,14 +236,11 @@ export class AbortedTransactions {
   }
 
   async #removeFiles(isRemoved: (baseOffset: number) => boolean): Promise<void> {
-    const removed = [...this.#files].filter(isRemoved);
-    if (removed.length === 0) return;
-    const { disk, directory, proofs } = this.#options;
-    for (const base of removed) {
-      await proofs.remove(nameOf(base));
-      this.#files.delete(base);
+    const { state } = this.#options;
+    for (const name of Object.keys(state.facts.files)) {
+      const base = offsetBefore(transactionIndexSuffix, name);
+      if (base !== undefined && isRemoved(base)) await removeDerived(state, name);
     }
-    await disk.syncDirectory(directory);
   }
 }
 

@@ -1,6 +1,8 @@
 import { crc32c, readInt16, readInt32, readInt64, writeInt32, writeInt64 } from '@naru/record';
 import type { AbortedTransaction, EndOffset } from '../log-types.ts';
 
+export const transactionIndexSuffix = '.txnindex';
+
 /**
  * Kafka's transaction index (AbortedTxn), ordered by marker offset. Numbers are big endian:
  *

@@ -6,6 +6,8 @@ export interface DamagedSegment {
   /** The first segments of the log are missing. */
   readonly isLostStart: boolean;
   readonly mayHaveGaps: boolean;
+  /** Its batches may belong to another log. */
+  readonly isForeign?: boolean;
 }
 
 export interface RepairFacts {
@@ -13,6 +15,8 @@ export interface RepairFacts {
   readonly role: 'follower' | 'compared' | 'uncompared' | 'unclean';
   /** The damage lies beyond the recovery point. */
   readonly isTorn: boolean;
+  /** Nothing vouches for the segments. */
+  readonly isStateLost?: boolean;
   readonly isOnlyReplica: boolean;
   /** Undefined if the damage is not confined to a segment, or if the repair of single segments has failed. */
   readonly segment: DamagedSegment | undefined;
@@ -24,15 +28,24 @@ export interface RepairFacts {
  * - `drop-segment`: with nothing, because replication fetches the end of the log.
  * - `salvage`: with its intact batches.
  *
+ * `rebuild-state` accepts the segments as they are. Any damage in them then gets a new plan.
+ *
  * These steps end the repair.
  * - `truncate`: removes the records from the damage on.
  * - `quarantine-end`: the same, after copying them aside.
  * - `replace-log`: starts again with an empty log.
  */
-export type RepairPlan = 'fetch-segment' | 'drop-segment' | 'salvage' | 'truncate' | 'quarantine-end' | 'replace-log';
+export type RepairPlan =
+  | 'fetch-segment'
+  | 'drop-segment'
+  | 'salvage'
+  | 'rebuild-state'
+  | 'truncate'
+  | 'quarantine-end'
+  | 'replace-log';
 
 /** Row 57. Unless another log is known to have every acknowledged record, no byte is discarded. */
-export function planRepair({ role, isTorn, isOnlyReplica, segment }: RepairFacts): RepairPlan {
+export function planRepair({ role, isTorn, isStateLost, isOnlyReplica, segment }: RepairFacts): RepairPlan {
   switch (role) {
     case 'follower':
       if (isTorn) return 'truncate';
@@ -45,6 +58,8 @@ export function planRepair({ role, isTorn, isOnlyReplica, segment }: RepairFacts
     case 'uncompared':
       return 'quarantine-end';
     case 'unclean':
+      if (isStateLost) return 'rebuild-state';
+      if (segment?.isForeign) return 'quarantine-end';
       // A returning replica would not notice an empty batch in place of its records.
       return segment !== undefined && (segment.isLostStart || isOnlyReplica) ? 'salvage' : 'quarantine-end';
   }

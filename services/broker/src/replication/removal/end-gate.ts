@@ -7,7 +7,6 @@ import type { FollowedLeader } from '../core/partition-state-machine.ts';
 import { permittedStart } from '../core/removal-rules.ts';
 import { judgeTruncation, type TruncationRequest } from '../core/truncation-rule.ts';
 import type { GateContext, GateOptions } from './gate-context.ts';
-import { condemn } from './replica-comparison.ts';
 import type { TierGate } from './tier-gate.ts';
 
 interface Refusal {
@@ -98,11 +97,6 @@ export class EndGate {
     // The metadata already names another leader, and the replica is about to follow that leader.
     if (state?.leaderEpoch !== followed.leaderEpoch) return false;
     if (log.logStartOffset === log.logEndOffset && request.isSuperseded) return true;
-    // Epochs do not show where a segment of another log diverges, and its refusal would replace a correct leader.
-    if (log.unprovenFrom !== undefined && request.to < log.logEndOffset) {
-      condemn(log, { reason: `has a segment without its proof, and records that broker ${followed.leader} lacks` });
-      return false;
-    }
     const isMember = [...state.isr, ...state.elr].some((member) => member.brokerId === brokerId);
     const verdict = judgeTruncation(request, {
       // A batch from a later epoch than that of the leader shows that the metadata has lost an election.

@@ -9,10 +9,12 @@ import {
   installReplacement,
   writeReplacement,
 } from '../../log/repair/damaged-range.ts';
-import { adoptSalvaged, salvageRange, surveyLoss } from '../../log/repair/salvage.ts';
+import { salvageRange, surveyLoss } from '../../log/repair/salvage.ts';
 import { logSuffix } from '../../log/segment/segment.ts';
 import { headerAt } from '../../log/segment/stored-header.ts';
 import { repeatableStepFailed } from '../../log/shortage.ts';
+import type { LogChange } from '../../log/state/facts.ts';
+import { rebuildState } from '../../log/state/rebuild.ts';
 import type { PartitionState } from '../../metadata/partition-state.ts';
 import type { FollowedLeader } from '../core/partition-state-machine.ts';
 import { planRepair, type RepairFacts, type RepairPlan } from '../core/repair-plan.ts';
@@ -78,6 +80,10 @@ export class RepairGate {
       const plan = this.#plan(electionOf(state), log, range);
       if (plan === 'truncate') return this.#truncate(log);
       if (plan === 'quarantine-end') return this.#quarantineEnd(log, offset);
+      if (plan === 'rebuild-state') {
+        log = await this.#rebuild(log);
+        continue;
+      }
       assert(range !== undefined, `${plan} has a segment`);
       salvagedAt = offset;
       log = (await this.#salvage(log, range).catch(unlessLost)) ?? log;
@@ -86,7 +92,7 @@ export class RepairGate {
 
   /** The most records that `recover` would drop after an unclean election. Reads the log. Throws `DiskError`. */
   async lossOf(log: PartitionLog): Promise<number> {
-    const knownEnd = this.#options.logs.knownEndOf(log);
+    const knownEnd = log.knownEndOffset;
     const first = await damagedRangeOf(log);
     const found = first === undefined ? [] : await surveyLoss(log, first, knownEnd);
     const losses = found.filter(({ lostCount }) => lostCount > 0);
@@ -99,12 +105,14 @@ export class RepairGate {
     return planRepair({
       role,
       isTorn: log.damage?.beyondRecoveryPoint === true,
+      isStateLost: log.damage?.isStateLost === true,
       isOnlyReplica: this.#context.partitionOf(log)?.replicas.length === 1,
       segment: range && {
         isFirst: range.isFirst,
         isLast: range.later.every(({ isEmpty }) => isEmpty),
         isLostStart: range.isFirst && range.sizeBytes === 0 && range.later.length > 0,
         mayHaveGaps: range.segment.mayHaveGaps,
+        isForeign: log.damage?.isForeign === true,
       },
     });
   }
@@ -147,8 +155,8 @@ export class RepairGate {
 
   /** A log whose first segments are lost starts after them. */
   async #salvage(log: PartitionLog, range: DamagedRange): Promise<PartitionLog> {
-    const { runtime, logs, logger } = this.#options;
-    const { lostCount, endOffset } = await salvageRange(log, range, logs.knownEndOf(log));
+    const { logger } = this.#options;
+    const { lostCount, endOffset } = await salvageRange(log, range, log.knownEndOffset);
     const movesStart = range.isFirst && lostCount === endOffset - range.baseOffset;
     await writeReplacement(log, async (append) => {
       if (!movesStart) await salvageRange(log, range, endOffset, append);
@@ -158,28 +166,30 @@ export class RepairGate {
       { topic: log.topic, partition: log.partition, lostCount },
       'dropping the lost records of a damaged log',
     );
-    const adopt = (directory: string): Promise<void> =>
-      adoptSalvaged(this.#context.permit, runtime.disk, directory, movesStart ? endOffset : log.logStartOffset);
-    return this.#install(log, range, movesStart ? endOffset : range.baseOffset, adopt);
+    if (!movesStart) return this.#install(log, range, range.baseOffset);
+    return this.#install(log, range, endOffset, { startOffset: Math.max(endOffset, log.facts.startOffset) });
+  }
+
+  #rebuild(log: PartitionLog): Promise<PartitionLog> {
+    const { runtime, logs, logger } = this.#options;
+    const { topic, topicId, partition, knownEndOffset: recoveryPoint } = log;
+    logger.error({ topic, partition }, 'accepting the segments of a log that has lost its state');
+    return logs.reopen(this.#context.permit, log, async (directory) => {
+      await rebuildState(runtime, { topic, topicId, partition, directory, sequence: 0, recoveryPoint });
+    });
   }
 
   #empty(log: PartitionLog, range: DamagedRange): Promise<void> {
-    const end = range.later[0]?.baseOffset ?? this.#options.logs.knownEndOf(log);
+    const end = range.later[0]?.baseOffset ?? log.knownEndOffset;
     const reason = 'the segment is damaged, and its replacement needs the space';
     return emptyRange(this.#context.announce(log, range.baseOffset, end, reason), range);
   }
 
-  #install(
-    log: PartitionLog,
-    range: DamagedRange,
-    firstOffset: number,
-    finish?: (directory: string) => Promise<void>,
-  ): Promise<PartitionLog> {
+  #install(log: PartitionLog, range: DamagedRange, firstOffset: number, change: LogChange = {}): Promise<PartitionLog> {
     const { runtime, logs, logger } = this.#options;
     const { topic, partition, damage } = log;
     return logs.reopen(this.#context.permit, log, async (directory) => {
-      const path = await installReplacement(this.#context.permit, runtime, log, range, firstOffset);
-      await finish?.(directory);
+      const path = await installReplacement(this.#context.permit, runtime, directory, range, { firstOffset, change });
       logger.warn({ topic, partition, damage, path }, 'replaced a damaged segment');
     });
   }
@@ -197,7 +207,7 @@ export class RepairGate {
       const permit = this.#context.announce(
         log,
         log.logStartOffset,
-        logs.knownEndOf(log),
+        log.knownEndOffset,
         'the log is damaged, and a quarantine would fill the disk',
       );
       await logs.delete(permit, topicId, partition);

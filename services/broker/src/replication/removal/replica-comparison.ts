@@ -38,8 +38,6 @@ interface Sample {
   /** The leader has found no divergence in this log. */
   readonly isPrefix?: boolean;
   isAnswered?: true;
-  /** Another replica has the same batches. */
-  isConfirmed?: true;
 }
 
 interface Dispute {
@@ -139,9 +137,6 @@ export class ReplicaComparison {
       const isFollower = state !== undefined && state.leader !== noLeader && state.leader !== this.#options.brokerId;
       return isFollower && (replicas.length === 2 || this.#nowMs >= deadlineMs);
     });
-    // Batches that compaction has changed cannot be compared, and may come from a compacted log of another partition.
-    if (isPrefix && log.hasUnprovenSegment && sample.isAnswered && !sample.isConfirmed)
-      condemn(log, { reason: 'has a segment without its proof, and no other replica confirms its end' });
     return sample.isAnswered === true;
   }
 
@@ -235,9 +230,7 @@ export class ReplicaComparison {
     if (other === undefined) return 'unknown';
     sample.isAnswered = true;
     const isPrefix = sample.isPrefix || (sample.isChallenge && isContinued(log.leaderEpochs.entries, own, other));
-    const testimony = compareRange(range, own, other, isPrefix);
-    if (testimony === 'same' && range.offset < range.endOffset) sample.isConfirmed = true;
-    return testimony;
+    return compareRange(range, own, other, isPrefix);
   }
 
   get #nowMs(): number {
