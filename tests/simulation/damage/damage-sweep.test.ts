@@ -13,11 +13,6 @@ test('the prepared broker has the files of compaction, transactions, deleted rec
   timeout: 60_000,
 }, async () => {
   const { cases: listed } = await cases.list({ role: 'broker', outage: 'killed' });
-  const expected = ['*.txnindex', '*.snapshot', '*.logstart', '/data/table-0/compacted', '/data/__consumer_offsets-0'];
+  const expected = ['*.txnindex', '*.snapshot', 'log-state', '/data/log-manifest/format-4', '/data/__consumer_offsets-0'];
   expect(listed.map(({ path }) => path)).toEqual(expect.arrayContaining(expected));
-});
-
-test.each(['.epoch.tmp', '.v2.epochcrc'])('the marker files *%s are damaged after a power loss', async (suffix) => {
-  const { cases: listed } = await cases.list({ role: 'broker', outage: 'powerless' });
-  expect(listed.filter(({ path }) => path.endsWith(suffix))).not.toEqual([]);
 });

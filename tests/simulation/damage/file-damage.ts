@@ -113,12 +113,12 @@ export function withBit(image: DiskImage, path: string, field: 'epoch' | 'offset
   return new Map(image).set(path, { ...entry, bytes });
 }
 
-/** Flips a bit of the last epoch, and removes the checkpoint and the journal that refute the epoch. */
+/** Flips a bit of the last epoch, and removes the state and the journal that refute the epoch. */
 export function withUncheckedEpoch(image: DiskImage, path: string, bit = 8): DiskImage {
   const flipped = withBit(image, path, 'epoch', bit);
   if (flipped === image) return image;
   const isEvidence = (file: string): boolean =>
-    file.endsWith('.journal') || (isWithin(file, directoryOf(path)) && file.includes('epoch'));
+    file.endsWith('.journal') || file === `${directoryOf(path)}/log-state`;
   return new Map([...flipped].filter(([file]) => !isEvidence(file)));
 }
 

@@ -2,7 +2,7 @@
  * Damage to many files at once. One file can validate another, so some faults appear only if a segment is wrong and
  * several of its witnesses are gone.
  *
- * A *step* such as `deleted:/data/events-0/*.proof` damages all files of a type in one directory, or with an index such
+ * A *step* such as `deleted:/data/events-0/*.index` damages all files of a type in one directory, or with an index such
  * as `[-1]` only one of them. An asterisk for the directory's name selects them in all directories beside it. Besides
  * the kinds of `file-damage.ts`, `epoch-bit2` and `offset-bit2` flip that bit in the last batch of a segment. The path
  * of a case is a seed such as `1-23`, or its steps joined by `+`.
@@ -99,7 +99,7 @@ export class MixedDamage {
   get #unidentified(): readonly string[] {
     const has = (path: string): boolean => this.#steps.some((step) => step.endsWith(`:${path}`));
     return dataDirectories.filter(
-      (path) => has(`${path}/*.properties`) && (has(`${path}/log-manifest`) || has(`${path}/*.directoryid`)),
+      (path) => has(`${path}/*.properties`) && (has(`${path}/log-manifest/format-4`) || has(`${path}/*.directoryid`)),
     );
   }
 
