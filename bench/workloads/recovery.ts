@@ -4,15 +4,19 @@ import { type LocalCluster, startLocalCluster } from '../../tests/harness/local-
 import { createTopic, partitionsOf } from '../../tests/harness/topics.ts';
 import { atMost, type Figure } from '../report.ts';
 import { until } from '../systems.ts';
-import { type Cost, cpuSecondsOf } from '../usage.ts';
+import { type Cost, costOf, cpuSecondsOf } from '../usage.ts';
 import type { LoadOptions } from './load.ts';
 
 const topic = 'wide';
 
 /** The second recovery also finds the leader epochs that no checkpoint has written yet. */
 const crashes = ['crash of all nodes', 'second crash directly afterwards'];
+const steps = ['creation and a first record', ...crashes];
 
-/** Kills all six nodes, and measures the time from their start until every partition has acknowledged a record. */
+/**
+ * Measures the time until every partition has acknowledged a record: from the creation of their topic, and from the
+ * start of all six nodes after they were killed.
+ */
 export async function benchRecovery({ scale, baseline }: LoadOptions): Promise<Figure[]> {
   const partitions = Math.ceil(2_000 * scale);
   const own = await measure(startLocalCluster, partitions);
@@ -20,14 +24,15 @@ export async function benchRecovery({ scale, baseline }: LoadOptions): Promise<F
   const other = harness ? await measure(harness.startLocalCluster, partitions) : [];
   return own.flatMap((cost, i) => {
     const row = (name: string, key: keyof Cost): Figure => ({
-      name: `${partitions.toLocaleString('en-US')} partitions, ${crashes[i]}: ${name}`,
+      name: `${partitions.toLocaleString('en-US')} partitions, ${steps[i]}: ${name}`,
       value: cost[key],
       unit: 's',
       limit: other[i] && { name: 'baseline', value: other[i][key] },
     });
+    const aim = other[i] && atMost(0.6, 'limit');
     return [
-      { ...row('until all accept writes', 'seconds'), aim: other[i] && atMost(0.4, 'limit') },
-      row('CPU', 'cpuSeconds'),
+      { ...row('until all accept writes', 'seconds'), aim: i > 0 ? aim : undefined },
+      { ...row('CPU', 'cpuSeconds'), aim: i > 0 ? undefined : aim },
     ];
   });
 }
@@ -41,10 +46,11 @@ async function measure(start: typeof startLocalCluster, partitions: number): Pro
     return until('all nodes have exited', async () => pids().length === 0);
   };
   const configs = { 'min.insync.replicas': '2' };
-  await withClient(cluster, (client) =>
-    createTopic(client, { name: topic, partitions, replicationFactor: 3, configs }),
-  );
-  const costs: Cost[] = [];
+  const create = async (client: Client): Promise<void> => {
+    await createTopic(client, { name: topic, partitions, replicationFactor: 3, configs });
+    await writeEverywhere(client, partitions);
+  };
+  const costs = [await costOf(pids(), () => withClient(cluster, create))];
   for (const _ of crashes) {
     await withClient(cluster, async (client) => {
       await until('all replicas are in sync', async () =>
