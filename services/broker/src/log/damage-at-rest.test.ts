@@ -41,6 +41,7 @@ describe.each(['clean', 'kill'] as const)('after a %s stop', (how) => {
     const image = original.node.disk.image();
     const files = [...original.node.disk.files()].filter(([path]) => path.startsWith(`${dataDirectory}/topic-0/`));
     expect(files.length).toBeGreaterThan(6);
+    const stateBytes = original.node.disk.contentOf(original.path('log-state')).indexOf(0);
     for (const [path, size] of files) {
       const stride = Math.max(1, Math.floor((size * 8) / 40)) | 1;
       for (let bit = 0; bit < size * 8; bit += stride) {
@@ -48,14 +49,12 @@ describe.each(['clean', 'kill'] as const)('after a %s stop', (how) => {
         world.node.crash();
         world.node.disk.restore(image);
         world.node.disk.flipBit(path, bit);
-        await world.start();
-        const [log] = [...world.manager.logs];
-        // Row 58: without its topic id the directory was quarantined, with all its files.
-        if (log === undefined) continue;
+        const log = await world.open();
         const reached = await expectOnlyTruth(world, log, held);
-        const isLog = path.endsWith('.log');
-        // Only a corrupt batch may lose records. A corrupt index or epoch file must not.
-        if (!isLog) expect([path, bit, reached, log.state.kind]).toEqual([path, bit, end, 'open']);
+        const isInState = path.endsWith('/log-state') && bit < 8 * stateBytes;
+        if (isInState) expect([bit, log.damage?.isStateLost]).toEqual([bit, true]);
+        // Only a corrupt batch or record of the state may lose records. A corrupt index must not.
+        else if (!path.endsWith('.log')) expect([path, bit, reached, log.state.kind]).toEqual([path, bit, end, 'open']);
         if (reached < end) expect([path, bit, log.state.kind]).toEqual([path, bit, 'damaged']);
       }
     }
@@ -66,8 +65,8 @@ test('row 21: a read that starts inside a batch notices its corrupt base offset'
   for (let index = 0; index < 6; index++) {
     const { world, held } = await stoppedLog('inside', 'clean');
     const { length } = held.get(0) as Buffer;
-    world.node.disk.flipBit(world.path('00000000000000000000.log'), 8 * (index * length + 7));
     const log = await world.open();
+    world.node.disk.flipBit(world.path('00000000000000000000.log'), 8 * (index * length + 7));
     // The offset is in the batch, whether the flip has raised or lowered its base offset.
     const result = await world.complete(log.read(3 * index + 1, 1, log.logEndOffset));
     expect([index, result.kind]).toEqual([index, 'damaged']);

@@ -2,7 +2,6 @@
 
 import { DiskError } from '@naru/runtime';
 import { describe, expect, test } from 'vitest';
-import { decodeCheckedJson, encodeCheckedJson } from './files/checked-json.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { damagedRangeOf, installReplacement, writeReplacement } from './repair/damaged-range.ts';
 import { append, JournalWorld } from './testing/journal-world.ts';
@@ -32,7 +31,6 @@ async function withEmptySegment(origin: Origin) {
   foreign.writeInt32BE(1, 12);
   const replace = (): void => world.node.disk.writeAtRest(world.pathsWith('.log').at(-1) as string, foreign);
   const lose = (suffix: string): void => {
-    world.losesProofs = true;
     for (const path of world.pathsWith(suffix)) world.node.disk.loseFile(path);
   };
   const after = async (stop: Stop, damage = (): void => {}): Promise<PartitionLog> => {
@@ -50,7 +48,8 @@ describe.each(['creation', ...Object.keys(emptyings)] as Origin[])('the empty se
     const { world, log, offset, replace, after } = await withEmptySegment(origin);
     if (stop === 'power loss') await world.complete(log.flush());
     const { damage } = await after(stop, replace);
-    expect([damage?.offset, damage?.beyondRecoveryPoint ?? false]).toEqual([offset, stop !== 'shutdown']);
+    // No synced record is missing, so the log still counts in an election.
+    expect(damage).toMatchObject({ offset, isForeign: true, beyondRecoveryPoint: true });
     expect((await after('power loss')).damage).toEqual(damage);
     const again = await after('shutdown');
     expect(again.damage).toEqual(damage);
@@ -67,12 +66,11 @@ describe.each(['creation', ...Object.keys(emptyings)] as Origin[])('the empty se
     expect(await after('power loss')).toMatchObject({ damage: undefined, logEndOffset: offset + 1 });
   });
 
-  test('keeps a committed batch after a power loss, even if its proof is lost', async () => {
-    const { world, log, offset, lose, after } = await withEmptySegment(origin);
+  test('keeps a committed batch after a power loss', async () => {
+    const { world, log, offset, after } = await withEmptySegment(origin);
     await world.complete(log.commit());
     await world.write(log);
-    const recovered = await after('power loss', () => lose('.proof'));
-    expect(recovered).toMatchObject({ damage: undefined, logEndOffset: offset + 1 });
+    expect(await after('power loss')).toMatchObject({ damage: undefined, logEndOffset: offset + 1 });
   });
 });
 
@@ -86,70 +84,28 @@ test('a log keeps its first batch if the process crashes before it has written a
   expect((await world.start()).get(log.topicId, 0)).toMatchObject({ damage: undefined, logEndOffset: 1 });
 });
 
-test.each([true, false])('R13: a first batch is committed when its proof has space (%s)', async (spaceReturns) => {
+test('R13: a first batch is not written unless its description is', async () => {
   const { world, log, after } = await withEmptySegment('creation');
-  let isFull = true;
-  const { disk } = log;
-  const [openNow, rename] = [disk.openNow.bind(disk), disk.rename.bind(disk)];
-  const unlessProof = (path: string): string => {
-    if (isFull && path.endsWith('.proof')) throw new DiskError('full', path, 'full');
-    return path;
+  await world.complete(log.flush());
+  const openNow = log.disk.openNow.bind(log.disk);
+  log.disk.openNow = (path, options) => {
+    if (path.endsWith('/log-state')) throw new DiskError('too-many-files', path, 'no descriptor');
+    return openNow(path, options);
   };
-  disk.openNow = (path, options) => openNow(unlessProof(path), options);
-  disk.rename = async (from, to) => rename(from, unlessProof(to));
-  await expect(world.write(log)).rejects.toMatchObject({ code: 'full' });
-  expect(log.flushedOffset).toBe(0);
-  isFull = !spaceReturns;
-  if (spaceReturns) await world.complete(log.commit());
-  const flushedOffset = Number(spaceReturns);
-  expect(log.flushedOffset).toBe(flushedOffset);
-  expect(await after('power loss')).toMatchObject({ damage: undefined, logEndOffset: 1, flushedOffset });
+  expect(() => append(log)).toThrow(expect.objectContaining({ code: 'full' }));
+  expect([log.state.kind, log.sizeBytes]).toEqual(['open', 0]);
+  log.disk.openNow = openNow;
+  await world.write(log);
+  expect(await after('power loss')).toMatchObject({ damage: undefined, logEndOffset: 1, flushedOffset: 1 });
 });
 
-test('R13: the first batch after a roll is committed with its proof', async () => {
+test('R13: the first batch after a roll is committed with its description', async () => {
   const world = new JournalWorld();
   await world.start();
   const log = await world.leasedLog();
   log.lifecycle.roll(1);
   await world.write(log);
-  expect(await world.afterPowerLoss(log)).toMatchObject({
-    segmentsCount: 2,
-    unprovenFrom: undefined,
-    flushedOffset: 2,
-  });
-});
-
-test('R13: a segment without its proof counts as durable when it has been accepted', async () => {
-  const { world, log, lose, after } = await withEmptySegment('creation');
-  await world.write(log);
-  const recovered = await after('power loss', () => lose('.proof'));
-  await world.complete(recovered.commit());
-  expect(recovered).toMatchObject({ logEndOffset: 1, flushedOffset: 0 });
-  const accepted = recovered.acceptSegments();
-  expect(recovered.flushedOffset).toBe(0);
-  await world.complete(accepted);
-  expect(recovered.flushedOffset).toBe(1);
-  expect(await after('power loss')).toMatchObject({ unprovenFrom: undefined, flushedOffset: 1 });
-});
-
-test('batches in an empty segment are adopted if an earlier release or an operator has removed its proof', async () => {
-  const { replace, lose, after } = await withEmptySegment('creation');
-  await after('shutdown', () => {
-    replace();
-    lose('.tmp');
-  });
-  expect(await after('power loss')).toMatchObject({ damage: undefined, logEndOffset: 1 });
-});
-
-test('batches in an empty segment are adopted if a release without proofs has written the manifest', async () => {
-  const { world, replace, after } = await withEmptySegment('creation');
-  await after('shutdown', () => {
-    replace();
-    const [path] = world.pathsWith('log-manifest') as [string];
-    const content = decodeCheckedJson(world.node.disk.contentOf(path), 1);
-    world.node.disk.writeAtRest(path, encodeCheckedJson({ ...content, version: 1, hasProofs: undefined }));
-  });
-  expect(await after('power loss')).toMatchObject({ damage: undefined, logEndOffset: 1 });
+  expect(await world.afterPowerLoss(log)).toMatchObject({ segmentsCount: 2, damage: undefined, flushedOffset: 2 });
 });
 
 test.each<Stop>(['shutdown', 'crash'])(
@@ -158,7 +114,7 @@ test.each<Stop>(['shutdown', 'crash'])(
     const { replace, lose, after } = await withEmptySegment('creation');
     const { damage } = await after(stop, replace);
     expect(damage).toBeDefined();
-    expect((await after(stop, () => lose('log-manifest'))).damage).toEqual(damage);
+    expect((await after(stop, () => lose('log-manifest/format-4'))).damage).toEqual(damage);
     expect((await after('power loss')).damage).toEqual(damage);
   },
 );
@@ -174,6 +130,10 @@ test('a repair can put batches in the place of an empty segment', async () => {
       return true;
     }),
   );
-  await world.complete(installReplacement(permit, world.node.runtime, log, range, 0));
+  await world.complete(
+    world.manager.reopen(permit, log, async (directory) => {
+      await installReplacement(permit, world.node.runtime, directory, range, { firstOffset: 0 });
+    }),
+  );
   expect(await after('power loss')).toMatchObject({ damage: undefined, logEndOffset: 1 });
 });

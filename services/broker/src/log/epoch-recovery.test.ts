@@ -1,6 +1,5 @@
-import { batchLayout, readBatchHeader, setBaseOffset, setPartitionLeaderEpoch } from '@naru/record';
+import { batchLayout, setBaseOffset, setPartitionLeaderEpoch } from '@naru/record';
 import { expect, test } from 'vitest';
-import { EpochRecovery } from './epoch-recovery.ts';
 import { batch, LogWorld } from './testing/log-world.ts';
 
 /** The epochs of the batches of each segment. Epochs change inside segments and between them. */
@@ -15,12 +14,12 @@ test.each(layouts.map((segments) => ({ segments })))(
       for (const bit of [0, 1, 2, 4]) {
         const world = await crashedWithFlippedBit(segments, offset, bit);
         for (let restart = 0; restart < 3; restart++) {
-          const { damage, latestEpoch, logEndOffset } = await world.open();
+          const { damage, logEndOffset } = await world.open();
           const title = `bit ${bit} at offset ${offset}, restart ${restart}`;
           expect(logEndOffset, title).toBe(offset);
-          // The last batch is truncated like an unfinished write.
-          if (offset < segments.flat().length - 1) expect(damage, title).toMatchObject({ beyondRecoveryPoint: true });
-          expect(latestEpoch, title).toBeLessThanOrEqual(segments.flat()[offset] as number);
+          expect(damage, title).toMatchObject({ beyondRecoveryPoint: true });
+          const intact = { endOffset: offset, leaderEpoch: segments.flat()[offset - 1] ?? -1 };
+          expect([...world.manager.damaged.values()], title).toMatchObject([intact]);
           world.node.crash();
         }
       }
@@ -28,21 +27,7 @@ test.each(layouts.map((segments) => ({ segments })))(
   },
 );
 
-test.each([3, 4])('intact batches of epochs 3 and %i are kept after an older checkpoint', async (last) => {
-  const world = new LogWorld('older-checkpoint');
-  const { leaderEpochs } = await world.open();
-  await world.complete(leaderEpochs.assign(2, 0));
-  const recovery = new EpochRecovery(leaderEpochs, { syncedEnd: 1, verifiedEnd: Number.POSITIVE_INFINITY });
-  const header = readBatchHeader(batch(1));
-  for (const [offset, partitionLeaderEpoch] of [2, 3, last].entries()) {
-    expect(recovery.visit({ ...header, baseOffset: offset, lastOffset: offset, partitionLeaderEpoch })).toBeUndefined();
-  }
-  expect(recovery.rejectLastBatch(3)).toBe(false);
-  recovery.reconcile(0, 3);
-  expect([0, 1, 2].map((offset) => leaderEpochs.epochOf(offset))).toEqual([2, 3, last]);
-});
-
-test('an epoch whose marker file cannot be created is proven once its batch is durable', async () => {
+test('R13: a batch whose epoch cannot be recorded is not appended', async () => {
   const world = new LogWorld('no-marker');
   const log = await world.open();
   const append = (offset: number, epoch: number): void => {
@@ -55,15 +40,18 @@ test('an epoch whose marker file cannot be created is proven once its batch is d
     append(offset, 0);
     await world.complete(log.commit());
   }
+  // The sync closes the state.
+  await world.complete(log.flush());
   world.node.descriptors.openFilesMax = 0;
-  append(2, 1);
+  expect(() => append(2, 1)).toThrow(expect.objectContaining({ code: 'full' }));
   world.node.descriptors.openFilesMax = Number.POSITIVE_INFINITY;
-  expect(log.leaderEpochs.marks).not.toContainEqual({ epoch: 1, startOffset: 2 });
+  expect([log.logEndOffset, log.latestEpoch]).toEqual([2, 0]);
+  append(2, 1);
   await world.complete(log.commit());
   for (let restart = 0; restart < 2; restart++) {
     world.node.losePower({ unsynced: 'lost' });
-    const { logEndOffset, latestEpoch, unprovenFrom } = await world.open();
-    expect([logEndOffset, latestEpoch, unprovenFrom]).toEqual([3, 1, undefined]);
+    const { logEndOffset, latestEpoch, damage } = await world.open();
+    expect([logEndOffset, latestEpoch, damage]).toEqual([3, 1, undefined]);
   }
 });
 
@@ -76,14 +64,13 @@ async function crashedWithFlippedBit(segments: number[][], offset: number, bit: 
     const file = world.path(`${String(places.length).padStart(20, '0')}.log`);
     let position = 0;
     for (const epoch of epochs) {
-      if (epoch > log.latestEpoch) await world.complete(log.assignEpoch(epoch, places.length));
+      if (epoch > log.latestEpoch) await world.complete(log.assignEpoch(epoch, places.length, { mayDefer: true }));
       const records = batch(1);
       log.appendAsLeader(records, epoch, 0);
       places.push([file, position]);
       position += records.length;
     }
   }
-  await world.complete(log.flush());
   world.node.crash();
   const [file, position] = places[offset] as [string, number];
   world.node.disk.flipBit(file, 8 * (position + batchLayout.partitionLeaderEpoch + 3) + bit);

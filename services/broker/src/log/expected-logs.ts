@@ -54,7 +54,7 @@ export class ExpectedLogs {
   }
 
   /**
-   * Called once, after the logs have been opened. `otherNames` are the directories that startup has quarantined.
+   * Called once, after the logs have been opened. `otherNames` are the logs of which startup has found other traces.
    * They matter if the manifest itself was lost or is out of date.
    */
   async compare(logs: Iterable<PartitionLog>, otherNames: Iterable<string>): Promise<void> {

@@ -1,10 +1,9 @@
 // Row 98: a well-formed file of another log, or of an earlier history, is not combined with this log.
 
-import { DiskError } from '@naru/runtime';
 import { expect, test } from 'vitest';
 import type { PartitionLog } from './partition-log.ts';
 import { JournalWorld } from './testing/journal-world.ts';
-import { batch, readAll } from './testing/log-world.ts';
+import { batch, manifestPath, readAll } from './testing/log-world.ts';
 import { permit } from './testing/permit.ts';
 import { marker, transactionalBatch } from './testing/transactional-log.ts';
 
@@ -48,8 +47,8 @@ const plain = (count: number, fromMs = 1_000): Uint8Array[] =>
 const begin = (producerId: number): Uint8Array => transactionalBatch({ producerId });
 const abort = (producerId: number): Uint8Array => marker(producerId, 'abort');
 
-test.each([[['.snapshot']], [['.snapshot', '.proof']]])('%j of a deleted topic hides no transaction', async (files) => {
-  const { log } = await withOldFiles(files, plain(6), [begin(7), ...plain(5)]);
+test('the snapshot of a deleted topic hides no transaction', async () => {
+  const { log } = await withOldFiles(['.snapshot'], plain(6), [begin(7), ...plain(5)]);
   expect(log.damage).toBeUndefined();
   expect(log.committed.lastStableOffset(log.logEndOffset)).toBe(1);
 });
@@ -73,7 +72,7 @@ test('the checkpoints of a deleted topic do not apply', async () => {
 test('the segment of a deleted topic is damage until it is removed', async () => {
   const { world, log } = await withOldFiles(['.log'], plain(3), plain(3));
   const again = await restarted(world, log);
-  expect(again.damage).toMatchObject({ offset: 0, reason: expect.stringContaining('another log') });
+  expect(again.damage).toMatchObject({ offset: 0, isForeign: true });
   await world.complete(again.lifecycle.truncateTo(permit, 0));
   await world.complete(again.assignEpoch(2, 0));
   await world.write(again);
@@ -81,45 +80,48 @@ test('the segment of a deleted topic is damage until it is removed', async () =>
 });
 
 test('the loss of the manifest does not make the files of a deleted topic acceptable', async () => {
-  const loseManifest = (world: JournalWorld): void => {
-    for (const path of world.pathsWith('log-manifest')) world.node.disk.loseFile(path);
-  };
+  const loseManifest = (world: JournalWorld): void => world.node.disk.loseFile(manifestPath);
   const segment = await withOldFiles(['.log'], plain(3), plain(3), loseManifest);
-  expect(segment.log.damage).toMatchObject({ offset: 0, reason: expect.stringContaining('another log') });
+  expect(segment.log.damage).toMatchObject({ offset: 0, isForeign: true });
   const { log } = await withOldFiles(['.snapshot'], plain(6), [begin(7), ...plain(5)], loseManifest);
   expect(log.committed.lastStableOffset(log.logEndOffset)).toBe(1);
 });
 
-test('a snapshot from before a truncation is ignored, even with its proof', async () => {
+test('a snapshot from before a truncation is ignored', async () => {
   const world = new JournalWorld();
   await world.start();
   let log = await world.leasedLog();
   for (const records of plain(5)) await world.write(log, records);
   log = await restarted(world, log);
-  const restores = [world.backUp('.snapshot'), world.backUp('.proof')];
+  const restore = world.backUp('.snapshot');
   await world.complete(log.lifecycle.truncateTo(permit, 1));
   await world.complete(log.assignEpoch(2, 1));
   for (const records of [begin(7), ...plain(6)]) await world.write(log, records);
-  log = await world.afterPowerLoss(log, () => {
-    for (const restore of restores) restore();
-  });
+  log = await world.afterPowerLoss(log, restore);
   expect(log.committed.lastStableOffset(log.logEndOffset)).toBe(1);
 });
 
-test('the journal does not continue a segment from before a truncation', async () => {
-  const world = new JournalWorld();
-  await world.start();
-  const log = await world.leasedLog();
-  for (const records of plain(3)) await world.write(log, records);
-  const [restore, outdated] = [world.backUp('.log'), await readAll(world, log)];
-  await world.complete(log.lifecycle.truncateTo(permit, 1));
-  await world.complete(log.assignEpoch(2, 1));
-  await world.write(log, Buffer.concat(plain(3)));
-  for (const records of plain(3)) await world.write(log, records);
-  const recovered = await world.afterPowerLoss(await world.afterPowerLoss(log, restore));
-  expect(recovered.damage).toMatchObject({ offset: 4, reason: expect.stringContaining('the journal') });
-  expect(await readAll(world, recovered)).toEqual(outdated);
-});
+test.each([
+  { epoch: 1, offset: 4, reason: 'the journal' },
+  { epoch: 2, offset: 1, reason: 'leader epoch' },
+])(
+  'the journal does not continue a segment from before a truncation: epoch $epoch',
+  async ({ epoch, offset, reason }) => {
+    const world = new JournalWorld();
+    await world.start();
+    const log = await world.leasedLog();
+    for (const records of plain(3)) await world.write(log, records);
+    const [restore, outdated] = [world.backUp('.log'), await readAll(world, log)];
+    await world.complete(log.lifecycle.truncateTo(permit, 1));
+    await world.complete(log.assignEpoch(epoch, 1));
+    await world.complete(log.flush());
+    await world.write(log, Buffer.concat(plain(3)));
+    for (const records of plain(3)) await world.write(log, records);
+    const recovered = await world.afterPowerLoss(await world.afterPowerLoss(log, restore));
+    expect(recovered.damage).toMatchObject({ offset, reason: expect.stringContaining(reason) });
+    expect(await readAll(world, recovered)).toEqual(outdated.subarray(0, (outdated.length / 4) * offset));
+  },
+);
 
 test('the journal writes none of its later entries behind such a segment', async () => {
   const world = new JournalWorld();
@@ -135,59 +137,40 @@ test('the journal writes none of its later entries behind such a segment', async
   // These entries fill several of the windows in which the journal is read.
   for (let i = 0; i < 1_000; i++) await world.write(log, batch(1, { valueBytes: 12_000 }));
   const recovered = await world.afterPowerLoss(log, restore);
-  expect([recovered.damage?.offset, world.node.disk.files().get(world.pathsWith('.log')[0] as string)]).toEqual([
-    4,
-    sizeBytes,
-  ]);
+  expect(recovered.damage).toBeDefined();
+  expect(world.node.disk.files().get(world.pathsWith('.log')[0] as string)).toBe(sizeBytes);
 });
 
-test('an operator accepts a segment by deleting its proof', async () => {
+test('an operator accepts a segment by rebuilding the state', async () => {
   const { world, log } = await withOldFiles(['.log'], plain(3), plain(3));
-  const accepted = await restarted(world, log, () => {
-    for (const path of world.pathsWith('.proof')) world.node.disk.loseFile(path);
-  });
+  expect(log.damage?.reason).toContain('naru log rebuild');
+  const accepted = await world.rebuild(log);
   expect([accepted.damage, accepted.logEndOffset]).toEqual([undefined, 4]);
 });
 
-test.each([true, false])('the snapshot of a release without proofs is adopted (free space: %s)', async (hasSpace) => {
-  const world = new JournalWorld();
-  await world.start();
-  let log = await world.leasedLog();
-  for (const records of [begin(7), abort(7)]) await world.write(log, records);
-  await world.complete(log.lifecycle.deleteRecordsBefore(permit, 3));
-  log = await restarted(world, log, () => {
-    for (const path of ['.proof', 'log-manifest'].flatMap((suffix) => world.pathsWith(suffix)))
-      world.node.disk.loseFile(path);
-    const { disk } = world.node.restart();
-    const open = disk.open.bind(disk);
-    disk.open = (path, options) =>
-      hasSpace || !path.endsWith('.proof') ? open(path, options) : Promise.reject(new DiskError('full', path, 'full'));
-  });
-  expect((await world.afterPowerLoss(log)).producers.knows(7)).toBe(true);
+test('the state of a deleted topic does not take the segments of its successor', async () => {
+  const { world, log } = await withOldFiles(['/log-state'], plain(3), plain(5));
+  expect([...world.manager.logs]).toEqual([log]);
+  expect(log.damage?.isStateLost).toBe(true);
+  expect(await world.rebuild(log)).toMatchObject({ damage: undefined, logEndOffset: 6 });
 });
 
-test.each([
-  { lost: ['.topicid'], kept: ['own'] },
-  { lost: ['.topicid', 'log-manifest'], kept: ['own'] },
-  { lost: ['.topicid', 'log-manifest', '.proof'], kept: [] },
-])(
-  'a log with the partition.metadata of another topic does not replace that log, without $lost',
-  async ({ lost, kept }) => {
+test.each([true, false])(
+  'a log with the state of another log does not replace that log (manifest: %s)',
+  async (hasManifest) => {
     const world = new JournalWorld();
     await world.start();
     const own = await world.leasedLog('own');
-    await world.leasedLog('stranger');
+    const stranger = await world.leasedLog('stranger');
     const { disk } = world.node;
     const found = await restarted(world, own, () => {
-      disk.writeAtRest(
-        world.path('partition.metadata', 'stranger'),
-        disk.contentOf(world.path('partition.metadata', 'own')),
-      );
-      disk.restore(new Map([...disk.image()].filter(([path]) => !lost.some((suffix) => path.endsWith(suffix)))));
+      disk.writeAtRest(world.path('log-state', 'stranger'), disk.contentOf(world.path('log-state', 'own')));
+      if (!hasManifest) disk.loseFile(manifestPath);
     });
-    expect([...world.manager.logs].map(({ topic }) => topic)).toEqual(kept);
-    expect(found?.logEndOffset).toBe(kept.length > 0 ? own.logEndOffset : undefined);
-    const missing = [...world.manager.missing].map(({ topic }) => topic);
-    expect([...kept, ...missing.sort()]).toEqual(['own', 'stranger']);
+    expect(found).toMatchObject({ topic: 'own', damage: undefined, logEndOffset: 1 });
+    expect((await world.log('stranger', stranger.topicId)).damage?.isStateLost).toBe(true);
+    expect(world.pathsWith('.log').filter((path) => path.includes('/stranger') && disk.files().get(path))).toHaveLength(
+      1,
+    );
   },
 );

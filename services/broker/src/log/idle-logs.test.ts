@@ -45,7 +45,8 @@ test('the segment file is open only while the log has traffic', async () => {
     log.appendAsLeader(batch(1), 0, 0);
     return calls.length;
   };
-  // The first append also creates the proof of the segment.
+  // The first append also opens the state, to describe the segment.
+  await world.complete(log.flush());
   expect([opensForAppend(), opensForAppend()]).toEqual([2, 0]);
   await world.complete(manager.checkpoint());
   expect(opensForAppend()).toBe(0);
@@ -65,7 +66,9 @@ test('a checkpoint checks a bounded number of idle logs, and the next one finds 
   calls.length = 0;
   await world.complete(manager.checkpoint());
   expect(calls.filter((call) => !call.includes('replication-offset-checkpoint'))).toEqual(
-    Array(500).fill(`stat ${'0'.repeat(20)}.log`),
+    Array(500)
+      .fill([`stat ${'0'.repeat(20)}.log`, 'stat log-state'])
+      .flat(),
   );
   await world.complete(manager.checkpoint());
   expect([...manager.damaged.keys()]).toEqual([`${topicId}:${last?.partition}`]);

@@ -156,6 +156,12 @@ export class LogDirectory {
     return bytes;
   }
 
+  /** If the manifest is lost, the high watermarks still show which logs had records. */
+  get unlistedNames(): string[] {
+    if (this.manifest.found !== undefined) return [];
+    return [...this.#highWatermarks].flatMap(([name, offset]) => (offset > 0 ? name : []));
+  }
+
   highWatermarkOf(topic: string, partition: number): number {
     return this.#highWatermarks.get(partitionDirectoryName(topic, partition)) ?? 0;
   }

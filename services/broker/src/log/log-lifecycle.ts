@@ -9,7 +9,7 @@ import type { LogRegistry } from './log-registry.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { assertFreeSpace, ignoreShortage, isShortage, repeatableStepFailed } from './shortage.ts';
 import { emptyFacts } from './state/facts.ts';
-import { lostState } from './state/lost-state.ts';
+import { noteIfLost } from './state/lost-state.ts';
 import { StateFile } from './state/state-file.ts';
 
 /**
@@ -78,14 +78,9 @@ export class LogLifecycle {
   async #openAgain(dataDirectory: LogDirectory, wanted: NewLog, path: string): Promise<PartitionLog> {
     const disk = this.#registry.diskOf(path);
     const [found, files, lease] = [await StateFile.read(disk, path), await disk.list(path), newLeaseId(this.#random)];
-    const state =
-      found?.facts.topicId === wanted.topicId
-        ? found
-        : lostState(
-            StateFile.create(disk, path, emptyFacts(wanted, lease)),
-            dataDirectory.expected.entryFor(wanted),
-            files,
-          );
+    const isOwn = found?.facts.topicId === wanted.topicId && found.facts.partition === wanted.partition;
+    const state = isOwn ? found : StateFile.create(disk, path, emptyFacts(wanted, lease));
+    noteIfLost(state, dataDirectory.expected.entryFor(wanted), files);
     // The journal may have revoked the last lease.
     state.note({ lease });
     return this.#open(dataDirectory, state, wanted, files);

@@ -9,7 +9,7 @@ import type { LogManagerOptions } from './log-manager-options.ts';
 import type { LogRegistry } from './log-registry.ts';
 import { baseOffsetOf } from './segment/segment.ts';
 import { emptyFacts } from './state/facts.ts';
-import { lostState } from './state/lost-state.ts';
+import { describesNoSegment, noteIfLost } from './state/lost-state.ts';
 import { StateFile } from './state/state-file.ts';
 
 type LoaderOptions = Pick<LogManagerOptions, 'runtime' | 'logger' | 'defaultConfig'>;
@@ -51,9 +51,14 @@ export async function loadLogs(directory: LogDirectory, registry: LogRegistry, o
     await forEachConcurrently(
       names.filter((name) => states.has(name)),
       async (name) => {
-        const [state, files] = [states.get(name) as StateFile, listings.get(name) as string[]];
-        const listed = directory.expected.entryFor(state.facts);
-        if (state.sequence === 0 || state.sequence < (listed?.sequence ?? 0)) lostState(state, listed, files);
+        const [found, files] = [states.get(name) as StateFile, listings.get(name) as string[]];
+        // A deleted topic must not take the segments of its successor with it.
+        const isForeign =
+          directory.expected.entryFor(found.facts) !== directory.expected.entryOf(name) &&
+          (await describesNoSegment(found, files));
+        const state = (isForeign && standIn(found.disk, directory, name, options)) || found;
+        if (state !== found) await found.close();
+        noteIfLost(state, directory.expected.entryFor(state.facts), files);
         const wasCleanShutdown = directory.cleanShutdown !== undefined && !directory.incoming.has(name);
         await registry.open(directory, state, options.defaultConfig, { files, wasCleanShutdown });
         states.delete(name);
@@ -63,27 +68,29 @@ export async function loadLogs(directory: LogDirectory, registry: LogRegistry, o
     for (const state of states.values()) await state.close();
   }
   await directory.journal.start();
-  await directory.expected.compare(directory.logs, unidentified);
+  await directory.expected.compare(directory.logs, [...unidentified, ...directory.unlistedNames]);
 }
 
-/** Without a state of this partition, the result is an empty one, if the manifest has the topic id. */
 async function stateOf(
   disk: Disk,
   directory: LogDirectory,
   name: string,
-  { runtime }: LoaderOptions,
+  options: LoaderOptions,
 ): Promise<StateFile | undefined> {
-  const path = `${directory.path}/${name}`;
+  const state = await StateFile.read(disk, `${directory.path}/${name}`);
   const { topic, partition } = classifyName(name) as PartitionName;
-  const state = await StateFile.read(disk, path);
-  if (state?.facts.topic === topic && state.facts.partition === partition) {
-    state.assumeSynced(directory.expected.entryFor(state.facts)?.sequence ?? 0);
-    return state;
-  }
+  if (state?.facts.topic !== topic || state.facts.partition !== partition)
+    return standIn(disk, directory, name, options);
+  state.assumeSynced(directory.expected.entryFor(state.facts)?.sequence ?? 0);
+  return state;
+}
+
+/** An empty state for a log without its own. Undefined unless the manifest has the topic id. */
+function standIn(disk: Disk, directory: LogDirectory, name: string, { runtime }: LoaderOptions): StateFile | undefined {
   const { topicId } = directory.expected.entryOf(name) ?? {};
-  return topicId === undefined
-    ? undefined
-    : StateFile.create(disk, path, emptyFacts({ topic, partition, topicId }, newLeaseId(runtime.random)));
+  if (topicId === undefined) return undefined;
+  const facts = emptyFacts({ ...(classifyName(name) as PartitionName), topicId }, newLeaseId(runtime.random));
+  return StateFile.create(disk, `${directory.path}/${name}`, facts);
 }
 
 async function replay(directory: LogDirectory, states: readonly StateFile[], options: LoaderOptions): Promise<void> {

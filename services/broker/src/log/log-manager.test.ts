@@ -1,11 +1,8 @@
-import { silentLogger } from '@naru/observability';
 import { describe, expect, test } from 'vitest';
 import { readIdentity } from './files/directory-identity.ts';
-import { LogManager } from './log-manager.ts';
-import { batch, dataDirectory, LogWorld, topicId } from './testing/log-world.ts';
+import { batch, dataDirectory, LogWorld, manifestPath, topicId } from './testing/log-world.ts';
 import { permit } from './testing/permit.ts';
 
-const manifestPath = `${dataDirectory}/log-manifest`;
 const otherId = 'DDDDDDDDDDDDDDDDDDDDDD';
 
 describe('a data directory', () => {
@@ -94,7 +91,7 @@ describe('a data directory', () => {
     await world.open();
     const { directoryId } = world.manager;
     world.node.crash();
-    for (const name of ['log-manifest', 'meta.properties', `${directoryId}.directoryid`]) {
+    for (const name of ['log-manifest/format-4', 'meta.properties', `${directoryId}.directoryid`]) {
       world.node.disk.loseFile(`${dataDirectory}/${name}`);
     }
     const manager = await world.start();
@@ -145,50 +142,29 @@ describe('the clean shutdown marker', () => {
     const log = await world.open();
     await world.complete(log.assignEpoch(0, 0));
     log.appendAsLeader(batch(5), 0, 0);
-    const checkpoint = world.manager.checkpoint();
+    const checkpoint = log.checkpoint();
+    // The sync of the segment is in progress.
+    const events = world.simulation.eventCount;
+    await world.simulation.runUntil(() => world.simulation.eventCount > events);
     log.appendAsLeader(batch(5), 0, 0);
     await world.complete(checkpoint);
-    const text = Buffer.from(world.node.disk.contentOf(`${dataDirectory}/recovery-point-offset-checkpoint`)).toString();
-    expect(text).toMatch(`0\n3\ntopic 0 ${log.flushedOffset}\n. 1 `);
+    expect([log.facts.recoveryPoint, log.flushedOffset]).toEqual([5, 5]);
+    world.node.losePower({ unsynced: 'lost' });
+    expect((await world.open()).state.kind).toBe('open');
   });
 });
 
-describe('offset checkpoints', () => {
-  test.each(['recovery-point-offset-checkpoint', 'replication-offset-checkpoint', 'log-start-offset-checkpoint'])(
-    '%s: with an impossible name after a bit flip, the file is ignored and the broker still starts (row 62, CORDS)',
-    async (file) => {
-      const world = new LogWorld('garbled');
-      const log = await world.open();
-      await world.complete(log.assignEpoch(0, 0));
-      log.appendAsLeader(batch(5), 0, 0);
-      await world.complete(world.manager.close(1));
-      const garbled = Buffer.from('0\n1\nt\u00ffpic 0 5\n', 'latin1');
-      await world.complete(world.node.runtime.disk.replaceFile(`${dataDirectory}/${file}`, garbled));
-      const manager = await world.start();
-      await world.complete(manager.checkpoint());
-      expect(world.failures).toEqual([]);
-    },
-  );
-});
-
-test('row 64: a wrong log start offset is logged with the one that is used instead, and corrected on disk', async () => {
-  const world = new LogWorld('said and used');
+test('row 62, CORDS: high watermarks with an impossible name are ignored, and the broker still starts', async () => {
+  const world = new LogWorld('garbled');
   const log = await world.open();
   await world.complete(log.assignEpoch(0, 0));
-  for (let i = 0; i < 60; i++) log.appendAsLeader(batch(3), 0, 0);
-  await world.complete(log.lifecycle.deleteRecordsBefore(permit, 50));
+  log.appendAsLeader(batch(5), 0, 0);
   await world.complete(world.manager.close(1));
-  world.node.crash();
-  const file = `${dataDirectory}/log-start-offset-checkpoint`;
-  const right = Buffer.from(world.node.disk.contentOf(file)).toString();
-  world.node.disk.writeAtRest(file, Buffer.from(right.replace(' 50\n', ' 150\n')));
-  const warnings: unknown[] = [];
-  const logger = { ...silentLogger, warn: (fields: unknown) => warnings.push(fields), child: () => logger };
-  world.node.restart();
-  const manager = await world.complete(LogManager.open({ ...world.managerOptions(), logger }));
-  expect(manager.get(topicId, 0)?.logStartOffset).toBe(50);
-  expect(warnings).toContainEqual({ file, partition: 'topic-0', said: 150, used: 50 });
-  expect(Buffer.from(world.node.disk.contentOf(file)).toString()).toBe(right);
+  const garbled = Buffer.from('0\n1\nt\u00ffpic 0 5\n', 'latin1');
+  world.node.disk.writeAtRest(`${dataDirectory}/replication-offset-checkpoint`, garbled);
+  const manager = await world.start();
+  await world.complete(manager.checkpoint());
+  expect(world.failures).toEqual([]);
 });
 
 describe('partition directories', () => {
@@ -209,34 +185,21 @@ describe('partition directories', () => {
     expect(files(world)).toContain(quarantined[0]);
   });
 
-  /** A directory as written by a release that had no markers beside `partition.metadata`. */
-  async function writtenWithoutMark(seed: string): Promise<LogWorld> {
+  /** Neither the state nor the manifest has the topic id. */
+  async function withoutTopicId(seed: string): Promise<LogWorld> {
     const world = new LogWorld(seed);
     const log = await world.open();
     await world.complete(log.assignEpoch(0, 0));
     log.appendAsLeader(batch(3), 0, 0);
     await world.complete(world.manager.close(1));
     world.node.crash();
-    world.node.disk.loseFile(world.path(`${topicId}.topicid`));
+    world.node.disk.truncateFile(world.path('log-state'), 9);
     world.node.disk.loseFile(manifestPath);
     return world;
   }
 
-  test('row 64: an unreadable partition.metadata is rewritten', async () => {
-    const world = new LogWorld('no-metadata');
-    await world.open();
-    world.node.crash();
-    const path = world.path('partition.metadata');
-    const before = world.node.disk.contentOf(path);
-    world.node.disk.truncateFile(path, 9);
-    await world.start();
-    expect([...world.manager.logs].map((log) => log.topicId)).toEqual([topicId]);
-    expect(world.node.disk.contentOf(path)).toEqual(before);
-  });
-
   test('rows 58, 64: one without a topic id is quarantined, never deleted, and the empty log that replaces it counts as damaged', async () => {
-    const world = await writtenWithoutMark('no-id');
-    world.node.disk.truncateFile(world.path('partition.metadata'), 9);
+    const world = await withoutTopicId('no-id');
     await world.start();
     expect([...world.manager.logs]).toEqual([]);
     expect(files(world).some((path) => /topic-0\.[0-9a-f]{32}-stray\/0{20}\.log$/.test(path))).toBe(true);
@@ -249,9 +212,8 @@ describe('partition directories', () => {
     expect((await world.log()).state.kind, 'a leader fills it').toBe('open');
   });
 
-  test('row 64: one that was quarantined without a topic id can be restored by hand, as the README says', async () => {
-    const world = await writtenWithoutMark('put back');
-    world.node.disk.truncateFile(world.path('partition.metadata'), 9);
+  test('row 64: one that was quarantined without a topic id can be restored by hand', async () => {
+    const world = await withoutTopicId('put back');
     expect((await world.open()).state.kind).toBe('damaged');
     await world.complete(world.manager.close(1));
     world.node.crash();
@@ -259,21 +221,8 @@ describe('partition directories', () => {
     const quarantined = (await world.complete(disk.list(dataDirectory))).find((name) => name.endsWith('-stray'));
     await world.complete(disk.remove(`${dataDirectory}/topic-0`));
     await world.complete(disk.rename(`${dataDirectory}/${quarantined}`, `${dataDirectory}/topic-0`));
-    const metadata = Buffer.from(`version: 0\ntopic_id: ${topicId}\n`);
-    await world.complete(disk.replaceFile(world.path('partition.metadata'), metadata));
-    const log = await world.open();
+    const log = await world.rebuild(await world.open());
     expect([log.state.kind, log.logStartOffset, log.logEndOffset]).toEqual(['open', 0, 3]);
-  });
-
-  test("row 64: a topic id with a few corrupt characters is corrected to the cluster's", async () => {
-    const world = await writtenWithoutMark('bad-id');
-    world.node.disk.flipBit(world.path('partition.metadata'), 8 * 30);
-    const log = await world.open();
-    expect([log.topicId, log.logEndOffset, log.state.kind]).toEqual([topicId, 3, 'open']);
-    expect(files(world).filter((path) => path.includes('-stray'))).toEqual([]);
-    await world.complete(world.manager.close(1));
-    world.node.crash();
-    expect((await world.open()).logEndOffset).toBe(3);
   });
 
   test('a power loss at any event of a deletion leaves the complete log or none', async () => {

@@ -8,10 +8,10 @@ import { emptyReadAt, type LogTail } from './log-tail.ts';
 import type { DamagedBatch, FetchedBatches, ReadResult } from './log-types.ts';
 import { arrivalMsMax, isExpired, showsAge, showsArrival } from './retention.ts';
 import { confirmLargestTimestamp } from './segment/batch-lookup.ts';
-import { findCorruptOffset } from './segment/offset-check.ts';
 import { logSuffix, type Segment, timeIndexSuffix } from './segment/segment.ts';
 import type { SegmentList } from './segment/segment-list.ts';
 import { readBatches } from './segment/segment-reader.ts';
+import { findMismatch } from './state/segment-match.ts';
 
 export interface LogReaderParts {
   readonly bounds: Readonly<LogBounds>;
@@ -80,7 +80,7 @@ export class LogReader {
   /** Runs before the first read of a segment that may have gaps. Concurrent reads share one check. */
   async #checkOffsets(segment: Segment): Promise<DamagedBatch | undefined> {
     const check = this.#unchecked.get(segment) ?? {};
-    check.running ??= findCorruptOffset(segment).finally(() => {
+    check.running ??= findMismatch(segment).finally(() => {
       check.running = undefined;
     });
     const reason = await check.running;

@@ -4,7 +4,7 @@ import { batchLayout, readInt64, setBaseOffset, setPartitionLeaderEpoch } from '
 import { describe, expect, test } from 'vitest';
 import type { PartitionLog } from './partition-log.ts';
 import { batchesIn, compactConfig, keyedBatch } from './testing/compacted-log.ts';
-import { batch, dataDirectory, LogWorld, readAll, smallConfig, topicId } from './testing/log-world.ts';
+import { batch, dataDirectory, LogWorld, manifestPath, readAll, smallConfig, topicId } from './testing/log-world.ts';
 import { permit } from './testing/permit.ts';
 import { marker, readBoth, type SeenRecord, transactionalBatch } from './testing/transactional-log.ts';
 
@@ -13,10 +13,13 @@ type Files = ReadonlyMap<string, Uint8Array>;
 
 const key = `${topicId}:0`;
 const otherId = 'DDDDDDDDDDDDDDDDDDDDDD';
-const manifestPath = `${dataDirectory}/log-manifest`;
 
 function filesOf({ node: { disk } }: LogWorld): Files {
   return new Map([...disk.files().keys()].map((path) => [path, Buffer.from(disk.contentOf(path))]));
+}
+
+function segmentsOf(files: Files): Files {
+  return new Map([...files].filter(([path]) => path.endsWith('.log')));
 }
 
 function pathsOf(world: LogWorld, pattern: RegExp): string[] {
@@ -102,13 +105,15 @@ async function copyOf({ world: { config }, files }: { world: LogWorld; files: Fi
 function versionsOf(path: string, bytes: Uint8Array, history: readonly Files[]): Map<string, Uint8Array | undefined> {
   const versions = new Map<string, Uint8Array | undefined>([['deleted', undefined]]);
   if (bytes.length > 0) versions.set('emptied', new Uint8Array(0));
-  if (bytes.length > 1) versions.set('cut', bytes.subarray(0, bytes.length >> 1));
+  // The state ends with zeros.
+  const middle = (path.endsWith('/log-state') ? bytes.indexOf(0) : bytes.length) >> 1;
+  if (middle > 0) versions.set('cut', bytes.subarray(0, middle));
   if (bytes.length > 0 && path.endsWith('.log')) {
     versions.set('without its last batch', bytes.subarray(0, -(batchesIn(bytes).at(-1) as Uint8Array).length));
   } else if (bytes.length > 0) {
     versions.set(
       'flipped',
-      Uint8Array.from(bytes, (byte, i) => (i === bytes.length >> 1 ? byte ^ 1 : byte)),
+      Uint8Array.from(bytes, (byte, i) => (i === middle ? byte ^ 1 : byte)),
     );
   }
   for (const [i, files] of history.entries()) {
@@ -124,7 +129,7 @@ describe.each([
   ['compacted', 'clean'],
   ['compacted', 'kill'],
 ] as const)('a %s log after a %s stop', (kind, how) => {
-  test('is damaged by any change of a segment, and unchanged by that of any other file', async () => {
+  test('is damaged by any change of a segment or the state, and unchanged by that of any other file', async () => {
     const used = await usedLog(kind === 'compacted', how);
     expect(used.removedBelow > 0).toBe(kind === 'compacted');
     expect(used.served.some((record) => record.key.startsWith('abort'))).toBe(false);
@@ -137,11 +142,16 @@ describe.each([
         const manager = await world.start();
         expect(manager.directoryId, name).toBe(used.directoryId);
         const isDamaged = manager.damaged.has(key);
-        // An older version of a cleaned segment may differ only in its delete horizons.
-        const mayBeEither = path.endsWith('.log') && kind === 'compacted' && change.startsWith('from');
-        if (!mayBeEither) expect(isDamaged, name).toBe(path.endsWith('.log'));
-        if (isDamaged) continue;
+        expect(isDamaged, name).toBe(/\.log$|log-state$/.test(path));
+        if (path.endsWith('.log')) continue;
         const log = await world.log();
+        if (isDamaged) {
+          expect(segmentsOf(filesOf(world)), name).toEqual(segmentsOf(used.files));
+          // Without the log start offset, deleted records of the first segment return.
+          const rebuilt = await committedOf(world, await world.rebuild(log));
+          expect(rebuilt.slice(-used.served.length), name).toEqual(used.served);
+          continue;
+        }
         expect([log.logStartOffset, log.logEndOffset], name).toEqual([used.logStartOffset, used.logEndOffset]);
         expect(log.removedBelow, name).toBe(used.removedBelow);
         expect(await committedOf(world, log), name).toEqual(used.served);
@@ -172,31 +182,37 @@ describe.each(['clean', 'kill'] as const)('after a %s stop', (how) => {
     expect((await world.start()).damaged.size).toBe(0);
   });
 
-  test.each([
-    ['with the manifest', /\.(firstabort|txnindex)$/],
-    ['without the manifest', /\.(firstabort|txnindex)$|log-manifest/],
-    ['without their proofs', /\.(firstabort|txnindex)/],
-    ['without their proofs and the manifest', /\.(firstabort|txnindex)|log-manifest/],
-  ])('%s, the abort mark and all transaction indexes are rebuilt', async (_, pattern) => {
+  test('all transaction indexes are rebuilt, even without the manifest', async () => {
     const { world, served } = await usedLog(false, how);
-    lose(world, pattern);
+    lose(world, /\.txnindex$|log-manifest/);
     expect(await committedOf(world, await world.open())).toEqual(served);
   });
 });
 
-test.each([/meta\.properties|log-manifest/, /\.logstart|leader-epoch-checkpoint/])(
-  'two files that confirm each other are both restored: %s',
-  async (pattern) => {
-    const { world, directoryId, logStartOffset } = await usedLog(false, 'kill');
-    lose(world, pattern);
-    const log = await world.open();
-    expect([world.manager.directoryId, log.state.kind, log.logStartOffset]).toEqual([
-      directoryId,
-      'open',
-      logStartOffset,
-    ]);
-  },
-);
+test('meta.properties and the manifest, which confirm each other, are both restored', async () => {
+  const { world, directoryId, logStartOffset } = await usedLog(false, 'kill');
+  lose(world, /meta\.properties|log-manifest/);
+  const log = await world.open();
+  expect([world.manager.directoryId, log.state.kind, log.logStartOffset]).toEqual([
+    directoryId,
+    'open',
+    logStartOffset,
+  ]);
+});
+
+test('an outdated state deletes no segment of a log that has started over at a lower offset', async () => {
+  const { world, log } = await plainLog('started over', 1);
+  await world.complete(log.lifecycle.truncateFullyAndStartAt(permit, 100));
+  const outdated = world.node.disk.contentOf(world.path('log-state'));
+  await world.complete(log.lifecycle.truncateFullyAndStartAt(permit, 10));
+  await world.complete(log.assignEpoch(1, 10));
+  log.appendAsLeader(batch(3), 1, 0);
+  await stop(world, 'clean');
+  const segments = segmentsOf(filesOf(world));
+  world.node.disk.writeAtRest(world.path('log-state'), outdated);
+  expect((await world.open()).damage?.isStateLost).toBe(true);
+  for (const [path, bytes] of segments) expect(filesOf(world).get(path)).toEqual(bytes);
+});
 
 describe('a missing log', () => {
   async function withoutDirectory(seed: string): Promise<LogWorld> {
@@ -206,10 +222,23 @@ describe('a missing log', () => {
     return world;
   }
 
-  test('is found by its recovery point if the manifest is lost, too', async () => {
+  test('is found by its high watermark if the manifest is lost, too', async () => {
     const world = await withoutDirectory('no manifest');
     world.node.disk.loseFile(manifestPath);
     expect((await world.open()).state.kind).toBe('damaged');
+  });
+
+  test('is not replaced by an older copy that returns while the broker runs', async () => {
+    const { world, log } = await plainLog('older copy', 3);
+    const older = [...filesOf(world)].filter(([path]) => path.includes('/topic-0/'));
+    log.appendAsLeader(batch(3), 0, 0);
+    await stop(world, 'clean');
+    const { disk } = world.node.restart();
+    await world.complete(disk.remove(`${dataDirectory}/topic-0`));
+    await world.start();
+    await world.complete(disk.makeDirectory(`${dataDirectory}/topic-0`));
+    for (const [path, bytes] of older) world.node.disk.writeAtRest(path, bytes);
+    expect((await world.log()).state.kind).toBe('damaged');
   });
 
   test('does not damage a new topic with the same name', async () => {
@@ -265,14 +294,13 @@ test('a missing last segment is noticed after a kill, long before the next regul
   expect((await world.start()).damaged.has(key)).toBe(true);
 });
 
-test('an operator accepts the loss of the first segments with the file that the reason names', async () => {
+test('an operator accepts the loss of the first segments with the command that the reason names', async () => {
   const { world } = await plainLog('accepted');
   await stop(world, 'clean');
   lose(world, /\/0{20}\./);
-  const [mark] = /\d{20}\.logstart/.exec((await world.open()).damage?.reason ?? '') as RegExpExecArray;
-  await stop(world, 'clean');
-  world.node.disk.writeAtRest(world.path(mark), new Uint8Array(0));
-  const log = await world.open();
+  const damaged = await world.open();
+  expect(damaged.damage?.reason).toContain('naru log rebuild');
+  const log = await world.rebuild(damaged);
   expect([log.state.kind, log.logStartOffset, log.logEndOffset]).toEqual(['open', 24, 90]);
   expect(batchesIn(await readAll(world, log))).toHaveLength(22);
 });
@@ -289,7 +317,7 @@ test.each([
       world.node.disk.flipBit(path, 8 * (position + field));
       const log = await world.open();
       await readAll(world, log).catch(() => {});
-      // The epoch checkpoint does not cover the first batch, whose records are deleted.
+      // The state has no epoch for the first batch, whose records are deleted.
       if (field === 7 || readInt64(used.files.get(path) as Uint8Array, position) >= used.logStartOffset)
         expect(log.state.kind, `${path} ${position}`).toBe('damaged');
       position += length;
@@ -297,11 +325,14 @@ test.each([
   }
 });
 
-test('a follower finds a corrupt base offset among the gaps that it has fetched', async () => {
-  const world = new LogWorld('fetched gaps');
+test.each([
+  ['start', 50],
+  ['first read', 30_000],
+])('a follower finds a corrupt base offset among the gaps that it has fetched, at the %s', async (when, valueBytes) => {
+  const world = new LogWorld('fetched gaps', { ...smallConfig, 'segment.bytes': 1_000_000 });
   const log = await world.open();
   const batches = [0, 4, 8].map((offset) => {
-    const bytes = batch(1);
+    const bytes = batch(1, { valueBytes });
     setBaseOffset(bytes, 0, offset);
     setPartitionLeaderEpoch(bytes, 0, 0);
     return bytes;
@@ -309,7 +340,9 @@ test('a follower finds a corrupt base offset among the gaps that it has fetched'
   log.followerAppender.append(Buffer.concat(batches), { fetchOffset: 0 });
   await stop(world, 'clean');
   world.node.disk.flipBit(pathsOf(world, /\.log$/)[0] as string, 8 * ((batches[0] as Uint8Array).length + 7));
-  expect(await world.complete((await world.open()).read(0, 1, 9))).toMatchObject({ kind: 'damaged' });
+  const again = await world.open();
+  if (when === 'first read') expect(await world.complete(again.read(0, 1, 9))).toMatchObject({ kind: 'damaged' });
+  expect(again.damage).toMatchObject({ offset: 0, reason: 'a batch has a corrupt base offset' });
 });
 
 test.each(['clean', 'kill'] as const)(
@@ -322,7 +355,7 @@ test.each(['clean', 'kill'] as const)(
     world.node.disk.flipBit(path, 8 * (position + batchLayout.partitionLeaderEpoch + 2));
     for (let start = 0; start < 2; start++) {
       const log = await world.open();
-      expect([log.state.kind, log.logEndOffset, log.latestEpoch]).toEqual([how === 'clean' ? 'damaged' : 'open', 3, 0]);
+      expect([log.state.kind, log.logEndOffset, log.latestEpoch]).toEqual(['damaged', 3, 0]);
       world.node.crash();
     }
   },
@@ -349,7 +382,7 @@ test('the clean shutdown marker of an earlier stop is not trusted', async () => 
   expect((await world.start()).cleanShutdownEpoch).toBeUndefined();
 });
 
-test('transaction indexes from before a cleaning hide no record, even if their proofs return with them', async () => {
+test('transaction indexes from before a cleaning hide no record', async () => {
   const used = await usedLog(true, 'clean');
   for (const [round, files] of used.history.entries()) {
     const world = await copyOf(used);
@@ -358,10 +391,9 @@ test('transaction indexes from before a cleaning hide no record, even if their p
   }
 });
 
-test('an older manifest, as a downgrade leaves it, causes no damage', async () => {
+test('an older manifest causes no damage', async () => {
   const { world, history, served } = await usedLog(true, 'clean');
   world.node.disk.writeAtRest(manifestPath, history[0]?.get(manifestPath) as Uint8Array);
-  world.node.disk.writeAtRest(world.path('compacted'), history[2]?.get(world.path('compacted')) as Uint8Array);
   const log = await world.open();
   expect([log.state.kind, await committedOf(world, log)]).toEqual(['open', served]);
 });

@@ -49,13 +49,13 @@ export class SegmentSurvey {
    */
   async #isSettled(segment: Segment, next: Segment | undefined): Promise<boolean> {
     const { state, wasCleanShutdown } = this.#options;
-    const { recoveryPoint, damage, segments } = state.facts;
-    const extent = segments[segment.baseOffset]?.extent;
+    const { recoveryPoint, damage } = state.facts;
+    const { extent } = segment.facts;
     if (extent === undefined || damage !== undefined || !segment.hasIndexFile) return false;
     if (extent.endOffset > recoveryPoint || (extent.endOffset === recoveryPoint && !wasCleanShutdown)) return false;
     if (extent.endOffset !== (next?.baseOffset ?? recoveryPoint)) return false;
     try {
-      if (!(await hasDescribedEnds(segment, this.#options.epochs))) return false;
+      if (!(await hasDescribedEnds(segment, this.#epochOf))) return false;
       return next !== undefined || (await segment.resume(extent, this.#visit));
     } catch (error) {
       // The scan reports the bad sector.
@@ -65,7 +65,7 @@ export class SegmentSurvey {
   }
 
   async #scan(segment: Segment, next: Segment | undefined): Promise<Flaw | undefined> {
-    const match = new SegmentMatch(segment, this.#options.epochs);
+    const match = new SegmentMatch(segment, { epochOf: this.#epochOf, isRecovering: true });
     const bad = await segment.rescan((header, batch) => match.visit(header) ?? this.#visit(header, batch));
     const file = segment.path(logSuffix);
     const mismatch = bad && match.explain(bad);
@@ -85,6 +85,8 @@ export class SegmentSurvey {
     }
     return false;
   }
+
+  readonly #epochOf = (offset: number): number => this.#options.epochs.epochOf(offset);
 
   readonly #visit: BatchVisitor = (header, batch) => {
     const { state, producers, clock } = this.#options;

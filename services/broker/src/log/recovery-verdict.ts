@@ -1,10 +1,10 @@
 import type { LogDamage } from './log-types.ts';
+import type { BadBatch } from './segment/batch-scan.ts';
 
 /** The first place at which the segments differ from the state, or are invalid. */
-export interface Flaw extends LogDamage {
+export interface Flaw extends LogDamage, BadBatch {
   /** The bytes from here on have a valid batch, or cannot be read. */
   readonly mayHaveBatches: boolean;
-  readonly isUnreadable?: true;
 }
 
 export interface Findings {
@@ -37,6 +37,6 @@ export function judgeLog({ flaw, end, recoveryPoint, known }: Findings): Verdict
     ];
   const [, kind, found] = table.find(([applies, , damage]) => applies && damage !== undefined) ?? [];
   if (kind === undefined || found === undefined) return { kind: 'intact' };
-  const { mayHaveBatches, isUnreadable, ...damage } = found as Flaw;
+  const { mayHaveBatches, isUnreadable, isMisplaced, ...damage } = found as Flaw;
   return { kind, damage: kind === 'lost' ? damage : { ...damage, beyondRecoveryPoint: true } };
 }

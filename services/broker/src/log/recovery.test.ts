@@ -6,15 +6,21 @@ import { formatCheckpoint } from './files/checkpoint-file.ts';
 import { UnreadableError } from './log-errors.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { recoverLog } from './recovery.ts';
+import { StateFile } from './state/state-file.ts';
 import { batch, dataDirectory, LogWorld, readAll, topicId } from './testing/log-world.ts';
 import { permit } from './testing/permit.ts';
 
-/** A log with `batches` batches of three records each in epoch 0, all flushed. */
-async function flushedWorld(seed: string, batches: number) {
+/** A log with `batches` batches of three records each in epoch 0. Its recovery point is 0. */
+async function unsyncedWorld(seed: string, batches: number) {
   const world = new LogWorld(seed);
   const log = await world.open();
   await world.complete(log.assignEpoch(0, 0));
   for (let i = 0; i < batches; i++) log.appendAsLeader(batch(3), 0, 0);
+  return { world, log };
+}
+
+async function flushedWorld(seed: string, batches: number) {
+  const { world, log } = await unsyncedWorld(seed, batches);
   await world.complete(log.flush());
   return { world, log };
 }
@@ -61,7 +67,7 @@ describe('after kill -9', () => {
 describe('row 57', () => {
   test('a last batch that is incomplete at any byte is a torn tail and is truncated', async () => {
     for (let missing = 1; missing < 200; missing += 13) {
-      const { world, log } = await flushedWorld(`torn-${missing}`, 10);
+      const { world, log } = await unsyncedWorld(`torn-${missing}`, 10);
       const before = await readAll(world, log);
       const { path, size } = lastSegment(world);
       world.node.crash();
@@ -73,7 +79,7 @@ describe('row 57', () => {
   });
 
   test('zeros after the last batch are a torn tail (row 61)', async () => {
-    const { world, log } = await flushedWorld('zeros', 10);
+    const { world, log } = await unsyncedWorld('zeros', 10);
     const { path, size } = lastSegment(world);
     const file = await world.complete(world.node.runtime.disk.open(path));
     file.truncate(size + 700);
@@ -84,7 +90,7 @@ describe('row 57', () => {
   });
 
   test.each([0, 1, 2, 3])('a torn tail costs no valid batch if reads start to fail after %i reads', async (count) => {
-    const { world, log } = await flushedWorld('torn and unreadable', 5);
+    const { world, log } = await unsyncedWorld('torn and unreadable', 5);
     const { path, size } = lastSegment(world);
     (await world.complete(world.node.runtime.disk.open(path))).truncate(size + 700);
     world.node.crash();
@@ -99,20 +105,22 @@ describe('row 57', () => {
         file.read = (...range) => (reads++ < count ? read(...range) : Promise.reject(new UnreadableError(path, 'EIO')));
       return file;
     });
-    const place = { disk, clock, logger: silentLogger, directory: log.directory, topicId, partition: 0 };
-    const state = { config: world.config, recoveryPoint: 0, logStartOffset: 0, wasCleanShutdown: false };
-    const { damage, logEndOffset } = await world.complete(recoverLog({ ...place, ...state }));
+    const state = (await world.complete(StateFile.read(disk, log.directory))) ?? expect.unreachable();
+    const place = { disk, clock, logger: silentLogger, directory: log.directory, state };
+    const { damage, logEndOffset } = await world.complete(
+      recoverLog({ ...place, config: world.config, wasCleanShutdown: false }),
+    );
     expect(world.node.disk.files().get(path)).toBeGreaterThanOrEqual(size);
     expect(damage !== undefined || logEndOffset === 15).toBe(true);
   });
 
   test('a corrupt batch with valid ones after it is damage: nothing is truncated, no corrupt batch is served', async () => {
-    const { world } = await flushedWorld('middle', 30);
+    const { world } = await unsyncedWorld('middle', 30);
     const files = world.node.disk.files();
     world.node.crash();
     world.node.disk.flipBit(world.path('00000000000000000000.log'), 8 * 400);
     const again = await world.open();
-    expect(again.damage).toMatchObject({ offset: 3, reason: expect.stringContaining('valid batches follow') });
+    expect(again.damage).toMatchObject({ offset: 3, beyondRecoveryPoint: true });
     expect([again.logEndOffset, again.flushedOffset]).toEqual([3, 3]);
     const intact = { endOffset: 3, leaderEpoch: 0, beyondRecoveryPoint: true };
     expect(world.manager.damaged).toEqual(new Map([[`${topicId}:0`, intact]]));
@@ -162,7 +170,7 @@ describe('row 57', () => {
     expect(await where()).toBe(true);
     await world.complete(world.manager.checkpoint());
     world.node.losePower({ unsynced: 'lost' });
-    expect(await where(), 'the marker keeps the kind of damage').toBe(true);
+    expect(await where(), 'the state keeps the kind of damage').toBe(true);
     world.node.crash();
     flip(0);
     expect(await where()).toBeUndefined();
@@ -171,14 +179,14 @@ describe('row 57', () => {
     expect(await where(), 'what was found once is not forgotten').toBeUndefined();
   });
 
-  test('without a readable recovery point, no damage counts as unsynced writes', async () => {
+  test('without a readable state, no damage counts as unsynced writes', async () => {
     const { world } = await flushedWorld('no recovery point', 10);
     await world.complete(world.manager.checkpoint());
     world.node.crash();
-    world.node.disk.truncateFile(`${dataDirectory}/recovery-point-offset-checkpoint`, 3);
+    world.node.disk.truncateFile(world.path('log-state'), 3);
     world.node.disk.flipBit(world.path('00000000000000000000.log'), 8 * 400);
     const again = await world.open();
-    expect([again.damage?.offset, again.damage?.beyondRecoveryPoint]).toEqual([3, undefined]);
+    expect([again.damage?.offset, again.damage?.beyondRecoveryPoint]).toEqual([0, undefined]);
   });
 
   test('a corrupt last batch below the recovery point is damage, not a torn tail', async () => {
@@ -188,7 +196,7 @@ describe('row 57', () => {
     world.node.crash();
     world.node.disk.truncateFile(path, size - 5);
     const again = await world.open();
-    expect(again.damage).toMatchObject({ offset: 27, reason: expect.stringContaining('below the recovery point') });
+    expect([again.damage?.offset, again.damage?.beyondRecoveryPoint]).toEqual([27, undefined]);
     expect(world.node.disk.files().get(path)).toBe(size - 5);
     expect(log.logEndOffset).toBe(30);
   });
@@ -225,18 +233,6 @@ describe('row 57', () => {
 });
 
 describe('the start and the end of a log', () => {
-  const markerOf = (offset: number) => `${`${offset}`.padStart(20, '0')}.logstart`;
-
-  test('the later of two marker files applies, as after a crash during a deletion', async () => {
-    const { world, log } = await flushedWorld('two markers', 4);
-    await world.complete(log.lifecycle.deleteRecordsBefore(permit, 6));
-    await world.complete(log.flush());
-    world.node.crash();
-    world.node.disk.writeAtRest(world.path(markerOf(3)), new Uint8Array());
-    world.node.disk.writeAtRest(`${dataDirectory}/log-start-offset-checkpoint`, formatCheckpoint([['topic', 0, 3]]));
-    expect((await world.open()).logStartOffset).toBe(6);
-  });
-
   test('a segment that reappears below the start of an emptied log is removed', async () => {
     const { world, log } = await flushedWorld('reappears', 4);
     const { path } = lastSegment(world);
@@ -247,27 +243,6 @@ describe('the start and the end of a log', () => {
     world.node.disk.writeAtRest(path, content);
     expect(await world.open()).toMatchObject({ logStartOffset: 100, logEndOffset: 100, damage: undefined });
     expect(world.node.disk.files().has(path)).toBe(false);
-  });
-
-  test.each([
-    ['a clean shutdown', undefined],
-    ['a crash', 12],
-  ])('after %s, a recovery point without a checksum beyond the end means damage at %s', async (stop, damagedAt) => {
-    const { world, log } = await flushedWorld('unchecked', 4);
-    if (stop === 'a clean shutdown') await world.complete(world.manager.close(1));
-    world.node.crash();
-    const checkpoint = formatCheckpoint([['topic', 0, log.logEndOffset + 64]]);
-    world.node.disk.writeAtRest(`${dataDirectory}/recovery-point-offset-checkpoint`, checkpoint);
-    expect((await world.open()).damage?.offset).toBe(damagedAt);
-  });
-
-  test('row 64: a log start beyond the end that no marker file confirms deletes nothing', async () => {
-    const { world } = await flushedWorld('wrong start', 4);
-    await world.complete(world.manager.close(1));
-    world.node.crash();
-    world.node.disk.writeAtRest(`${dataDirectory}/log-start-offset-checkpoint`, formatCheckpoint([['topic', 0, 64]]));
-    world.node.disk.writeAtRest(world.path('leader-epoch-checkpoint'), formatCheckpoint([[0, 64]]));
-    expect(await world.open()).toMatchObject({ logStartOffset: 0, logEndOffset: 12 });
   });
 });
 
@@ -290,7 +265,7 @@ describe('files that can be rebuilt', () => {
     expect(again.state.kind).toBe('open');
   });
 
-  test('row 62: a lost or unreadable epoch checkpoint is rebuilt from the batches', async () => {
+  test('row 62: the epochs of a lost or unreadable state are rebuilt from the batches', async () => {
     for (const loss of ['removed', 'garbled'] as const) {
       const { world, log } = await flushedWorld(`epochs-${loss}`, 20);
       await world.complete(log.assignEpoch(5, 60));
@@ -299,11 +274,9 @@ describe('files that can be rebuilt', () => {
       await world.complete(world.manager.checkpoint());
       world.node.crash();
       const disk = world.node.restart().disk;
-      const path = world.path('leader-epoch-checkpoint');
+      const path = world.path('log-state');
       await world.complete(loss === 'removed' ? disk.remove(path) : disk.replaceFile(path, Buffer.from('0\n9\nx')));
-      world.losesProofs = true;
-      const again = await world.open();
-      expect(again.unprovenFrom).toBe(60);
+      const again = await world.rebuild(await world.open());
       expect(again.leaderEpochs.entries).toEqual([
         { epoch: 0, startOffset: 0 },
         { epoch: 5, startOffset: 60 },
@@ -627,9 +600,6 @@ test("checkpoint files have Kafka's text format", async () => {
   const text = (path: string) => Buffer.from(world.node.disk.contentOf(path)).toString();
   // The last lines are not for a topic: they have the CRC-32C of the topic id, and that of the preceding entries.
   const withChecksum = '0\n3\ntopic 0 6\n. 1 226754936\n. 0 3754097861\n';
-  expect(text(`${dataDirectory}/recovery-point-offset-checkpoint`)).toBe(withChecksum);
   expect(text(`${dataDirectory}/replication-offset-checkpoint`)).toBe(withChecksum);
-  expect(text(world.path('leader-epoch-checkpoint'))).toBe('0\n1\n0 0\n');
-  expect(text(world.path('partition.metadata'))).toBe(`version: 0\ntopic_id: ${topicId}\n`);
   expect(Buffer.from(formatCheckpoint([])).toString()).toBe('0\n0\n');
 });

@@ -113,8 +113,10 @@ async function removeSegments(options: RecoveryOptions, segments: readonly Segme
  */
 async function findSegments(options: RecoveryOptions, names: readonly string[]): Promise<Segment[]> {
   const { disk, directory, state, clock } = options;
-  const { startOffset, recoveryPoint } = state.facts;
-  const firstKept = numbersIn(state.facts.segments).findLast((baseOffset) => baseOffset <= startOffset) ?? 0;
+  const { startOffset, recoveryPoint, damage } = state.facts;
+  // A log can start over at a lower offset, so an outdated state permits no removal.
+  const described = damage?.isStateLost ? [] : numbersIn(state.facts.segments);
+  const firstKept = described.findLast((baseOffset) => baseOffset <= startOffset) ?? 0;
   const placeOf = (baseOffset: number): Segment['place'] => {
     return { disk, directory, state, baseOffset, indexIntervalBytes: options.config['index.interval.bytes'] };
   };

@@ -1,9 +1,11 @@
 import { silentLogger } from '@naru/observability';
-import { BatchBuilder } from '@naru/record';
+import { BatchBuilder, setBaseOffset, setPartitionLeaderEpoch } from '@naru/record';
 import { describe, expect, test } from 'vitest';
+import type { LogDamage } from '../log-types.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { ReadBuffer } from '../segment/read-buffer.ts';
 import type { Segment } from '../segment/segment.ts';
+import { compactConfig, keyedBatch } from '../testing/compacted-log.ts';
 import { batch, dataDirectory, LogWorld, smallConfig } from '../testing/log-world.ts';
 import { permit } from '../testing/permit.ts';
 import { scrubCheckpointFile } from './scrub-position.ts';
@@ -95,6 +97,20 @@ describe('corruption that the scrubber finds (row 72)', () => {
     expect(it.log.damage?.reason).toMatch(reason);
     expect(scrubber.counts.corruptSegments).toBe(1);
     expect(it.world.failures).toEqual([]);
+  });
+
+  test.each([0, 1, 2])('valid batch %i of a closed segment, if another log has written it', async (index) => {
+    const world = new LogWorld(1, { ...smallConfig, 'segment.bytes': 100_000 });
+    const log = await world.open();
+    await fill(world, log, 4, 10_000);
+    const [path, foreign] = [fileOf(log, 0), batch(3, { valueBytes: 10_000 })];
+    setBaseOffset(foreign, 0, 3 * index);
+    setPartitionLeaderEpoch(foreign, 0, 0);
+    const bytes = Buffer.from(world.node.disk.contentOf(path));
+    bytes.set(foreign, index * foreign.length);
+    world.node.disk.writeAtRest(path, bytes);
+    await scrub(world).nextPass();
+    expect(log.damage).toMatchObject({ offset: 0, file: path, isForeign: true });
   });
 
   test('a closed segment that lost whole batches while the broker was stopped', async () => {
@@ -197,6 +213,38 @@ test.each([1, 2, 3])('retention, compaction, truncation and deletion are never d
   expect(scrubber.counts.corruptSegments).toBe(0);
 });
 
+test('a segment is not damaged while a swap replaces it', async () => {
+  const world = new LogWorld(1, { ...compactConfig, 'segment.bytes': 500 });
+  const log = await world.open();
+  await world.complete(log.assignEpoch(0, 0));
+  for (let i = 0; i < 20; i++) log.appendAsLeader(keyedBatch([{ key: 'key', value: `${i}` }]), 0, 0);
+  await world.complete(log.flush());
+  const options = { buffer: new ReadBuffer(), epochOf: () => 0, pace: async () => {} };
+  const [first] = log.segments as [Segment];
+  const checks: Promise<LogDamage | undefined>[] = [];
+  let isOver = false;
+  void world.manager.compact().then(() => {
+    isOver = true;
+  });
+  // The old file is still in use when the state already describes its replacement.
+  await world.simulation.runUntil(() => {
+    const isReplaced = log.facts.removedBelow !== undefined;
+    if (isReplaced && !first.isGone && checks.length === 0) checks.push(checkSegment(first, options));
+    return isOver;
+  });
+  expect(await world.complete(Promise.all(checks))).toEqual([undefined]);
+});
+
+test('gaps that a follower has not synced yet are not damage', async () => {
+  const { world, log } = await filled();
+  const bytes = batch(1);
+  setBaseOffset(bytes, 0, log.logEndOffset + 5);
+  setPartitionLeaderEpoch(bytes, 0, log.latestEpoch);
+  expect(log.followerAppender.append(bytes, { fetchOffset: log.logEndOffset }).kind).toBe('appended');
+  await scrub(world).nextPass();
+  expect(log.damage).toBeUndefined();
+});
+
 test('a segment that is truncated and written again during its check is not damaged', async () => {
   const world = new LogWorld(1, { ...smallConfig, 'segment.bytes': 10_000_000 });
   const log = await world.open();
@@ -239,15 +287,18 @@ describe('pace', () => {
       const open = (topic: string): Promise<PartitionLog> => world.log(topic, topic.repeat(22));
       for (const topic of ['A', 'Q', 'g']) await fill(world, await open(topic), 40);
       await world.complete(world.manager.checkpoint());
-      world.node.disk.flipBit(fileOf(await open('g'), 1), 800);
+      const path = fileOf(await open('g'), 1);
       let restarts = 0;
       for (; restarts < 10; restarts++) {
+        // The start would find the damage in so small a segment.
+        world.node.disk.flipBit(path, 800);
         // A segment takes about 6 s, and a log 30 s.
         const { scrubber } = scrub(world, { ioBytesPerSecondMax: 45_000 });
         await world.simulation.runFor(25_000);
         if (scrubber.counts.corruptSegments > 0) break;
         if (how === 'killed') world.node.crash();
         else await world.complete(scrubber.stop().then(() => world.manager.close(1)));
+        world.node.disk.flipBit(path, 800);
         await world.start();
       }
       expect(restarts).toBeGreaterThan(1);

@@ -6,14 +6,13 @@ import {
   crc32c,
   currentMagic,
   readInt32,
-  readInt64,
 } from '@naru/record';
 import { type DiskFile, isDiskError } from '@naru/runtime';
 import type { LogDamage } from '../log-types.ts';
-import { OffsetCheck } from '../segment/offset-check.ts';
 import type { ReadBuffer } from '../segment/read-buffer.ts';
 import { logSuffix, type Segment } from '../segment/segment.ts';
 import { headerIn } from '../segment/stored-header.ts';
+import { SegmentMatch } from '../state/segment-match.ts';
 
 /** The size of one read. It limits the memory of a check, and the work done in one turn of the event loop. */
 const chunkBytes = 256 * 1024;
@@ -31,7 +30,7 @@ export interface SegmentCheckOptions {
 }
 
 /**
- * Compares a segment file with the log's in-memory state, up to the current size of the segment, and returns the first
+ * Compares a segment file with its log and the log's state, up to the current size of the segment, and returns the first
  * difference. The file is opened by name, because the log's own descriptor would still read a file that was deleted or
  * replaced. The result is invalid if the log changes the segment during the check, which the caller must detect. Throws
  * `DiskError` for errors that are not specific to this file.
@@ -47,7 +46,7 @@ export function checkSegment(segment: Segment, options: SegmentCheckOptions): Pr
 class SegmentCheck {
   readonly #segment: Segment;
   readonly #options: SegmentCheckOptions;
-  readonly #offsets: OffsetCheck;
+  readonly #match: SegmentMatch;
   readonly #sizeBytes: number;
   readonly #endOffset: number;
   /** False if the segment has deferred appends, which are not in the file yet. */
@@ -64,7 +63,7 @@ class SegmentCheck {
   constructor(segment: Segment, options: SegmentCheckOptions) {
     this.#segment = segment;
     this.#options = options;
-    this.#offsets = new OffsetCheck(segment);
+    this.#match = new SegmentMatch(segment, options);
     this.#sizeBytes = segment.writtenBytes;
     this.#endOffset = segment.nextOffset;
     this.#isWhole = segment.writtenBytes === segment.sizeBytes;
@@ -118,16 +117,12 @@ class SegmentCheck {
 
     // The checksum does not cover the following fields.
     if (header[batchLayout.magic] !== currentMagic) return `unknown message format ${header[batchLayout.magic]}`;
-    const baseOffset = readInt64(header, batchLayout.baseOffset);
-    const nextOffset = baseOffset + readInt32(header, batchLayout.lastOffsetDelta) + 1;
-    const corrupt = this.#offsets.visit({ baseOffset, lastOffset: nextOffset - 1, sizeBytes: size });
-    if (corrupt !== undefined) return corrupt;
-    if (nextOffset > this.#endOffset) return `the batch has offset ${baseOffset}, which is beyond its segment`;
-    const epoch = readInt32(header, batchLayout.partitionLeaderEpoch);
-    const knownEpoch = this.#options.epochOf(baseOffset);
-    if (knownEpoch >= 0 && epoch !== knownEpoch) return `the batch has leader epoch ${epoch} instead of ${knownEpoch}`;
     const parsed = headerIn(header);
     if (parsed === undefined) return 'invalid batch header';
+    const mismatch = this.#match.visit(parsed);
+    if (mismatch !== undefined) return mismatch;
+    const nextOffset = parsed.lastOffset + 1;
+    if (nextOffset > this.#endOffset) return `the batch has offset ${parsed.baseOffset}, which is beyond its segment`;
     this.#options.visit?.(parsed);
     this.#position = end;
     this.#offset = nextOffset;
@@ -154,6 +149,7 @@ class SegmentCheck {
   }
 
   #damage(reason: string): LogDamage {
-    return { offset: this.#offset, file: this.#segment.path(logSuffix), position: this.#position, reason };
+    const found = this.#match.mismatch ?? { offset: this.#offset, position: this.#position, reason };
+    return { ...found, file: this.#segment.path(logSuffix) };
   }
 }

@@ -24,6 +24,8 @@ export interface BadBatch {
   readonly reason: string;
   /** The bytes could not be read, so they may be a valid batch. */
   readonly isUnreadable?: true;
+  /** The batch is valid, but its offset cannot follow the previous batch. */
+  readonly isMisplaced?: true;
 }
 
 export interface ScanResult {
@@ -87,23 +89,22 @@ export async function scanBatches(
   const window = new FileWindow(file, from.end ?? file.size);
   let { position, offset } = from;
   while (position < window.end) {
-    const stop = (reason: string): ScanResult => ({ position, nextOffset: offset, bad: { position, offset, reason } });
+    const stop = (reason: string, kind?: Pick<BadBatch, 'isUnreadable' | 'isMisplaced'>): ScanResult => ({
+      position,
+      nextOffset: offset,
+      bad: { position, offset, reason, ...kind },
+    });
     const size =
       batchSizeAt(window.at(position, batchHeaderBytes) ?? (await window.read(position, batchHeaderBytes)), 0) ?? 0;
     if (size > storedBatchBytesMax) return stop(`invalid batch size ${size}`);
     const length = Math.max(size, batchHeaderBytes);
     const batch = window.at(position, length) ?? (await window.read(position, length));
-    if (window.error)
-      return {
-        position,
-        nextOffset: offset,
-        bad: { position, offset, reason: window.error.message, isUnreadable: true },
-      };
+    if (window.error) return stop(window.error.message, { isUnreadable: true });
     const validation = validateBatch(batch, 0, anyStoredBatch);
     if (validation.kind === 'invalid') return stop(validation.message);
     const { header } = validation;
     const gap = discontinuity(header.baseOffset, offset, from.mayHaveGaps);
-    if (gap !== undefined) return stop(gap);
+    if (gap !== undefined) return stop(gap, { isMisplaced: true });
     const objection = visit(header, position, batch);
     if (objection !== undefined) return stop(objection);
     position += header.sizeBytes;

@@ -11,17 +11,17 @@ const baseOffsets = [0, 2, 6, 8, 12, 14, 16, 20, 26];
 const endOffset = 28;
 const batchBytes = batch(2).length;
 
-/** A follower's log that was synced, but has no recovery point yet. */
-async function killedLog(): Promise<LogWorld> {
+/** A follower's log, of which `syncedCount` batches were synced. */
+async function killedLog(syncedCount = baseOffsets.length): Promise<LogWorld> {
   const world = new LogWorld('gaps', { ...smallConfig, 'segment.bytes': 3 * batchBytes });
   const log = await world.open();
-  for (const offset of baseOffsets) {
+  for (const [i, offset] of baseOffsets.entries()) {
     const bytes = batch(2);
     setBaseOffset(bytes, 0, offset);
     setPartitionLeaderEpoch(bytes, 0, 0);
     log.followerAppender.append(bytes, { fetchOffset: log.logEndOffset });
+    if (i === syncedCount - 1) await world.complete(log.flush());
   }
-  await world.complete(log.flush());
   world.node.crash();
   return world;
 }
@@ -39,45 +39,29 @@ test.each([...baseOffsets.keys()])('a flipped bit in the base offset of batch %i
     const { path, position } = placeOf(world, index);
     world.node.disk.flipBit(path, 8 * position + bit);
     const log = await world.open();
-    expect(log.logEndOffset, `bit ${bit}`).toBeLessThanOrEqual(endOffset);
-    if (log.damage?.beyondRecoveryPoint) await world.complete(log.lifecycle.truncateTo(permit, log.damage.offset));
-    else if (log.logEndOffset === endOffset) {
-      // The batch has moved within a gap, which the first read detects.
-      await readAll(world, log).catch(() => {});
-      expect(log.state.kind, `bit ${bit}`).toBe('damaged');
-      continue;
-    }
+    expect(log.state.kind, `bit ${bit}`).toBe('damaged');
     const kept = batchesIn(await readAll(world, log)).map((bytes) => readInt64(bytes, 0));
     expect(kept, `bit ${bit}`).toEqual(baseOffsets.slice(0, kept.length));
-    // If two batches overlap after a gap, either may be the corrupt one.
-    expect(kept.length, `bit ${bit}`).toBeGreaterThanOrEqual(index - 1);
+    // The sum of the offsets does not show which batch of the segment has moved.
+    expect(kept.length, `bit ${bit}`).toBeGreaterThanOrEqual(index - (index % 3));
+    expect(kept.length, `bit ${bit}`).toBeLessThanOrEqual(index);
   }
 });
 
-test.each(['', 'damaged'])("a file `compacted` with the content '%s' does not permit every gap", async (content) => {
-  const world = await killedLog();
-  const { path, position } = placeOf(world, 8);
-  world.node.disk.flipBit(path, 8 * position + 16);
-  world.node.disk.writeAtRest(world.path('compacted'), Buffer.from(content));
-  const log = await world.open();
-  expect(log.logEndOffset).toBeLessThanOrEqual(endOffset);
+test('a gap that was never synced is not trusted, and costs no synced batch', async () => {
+  const log = await (await killedLog(8)).open();
+  expect(log.damage).toMatchObject({ offset: 22, beyondRecoveryPoint: true });
 });
 
-test('a log of release 0.2.0, which left the file `compacted` empty, keeps its gaps after a crash', async () => {
-  const world = await killedLog();
-  const { disk } = world.node;
-  disk.restore(new Map([...disk.image()].filter(([path]) => !/\.proof|log-manifest/.test(path))));
-  disk.writeAtRest(world.path('compacted'), Buffer.alloc(0));
-  const log = await world.open();
-  expect([log.state.kind, log.logEndOffset]).toEqual(['open', endOffset]);
-});
-
-test('a torn header does not discard the batch before it', async () => {
-  const world = await killedLog();
+test.each([
+  [8, 'open'],
+  [9, 'damaged'],
+])('a torn batch does not discard the batch before it (%i synced batches)', async (syncedCount, kind) => {
+  const world = await killedLog(syncedCount);
   const { path, position } = placeOf(world, 8);
-  world.node.disk.writeAtRest(path, Buffer.from(world.node.disk.contentOf(path)).fill(0, position, position + 8));
+  world.node.disk.writeAtRest(path, Buffer.from(world.node.disk.contentOf(path)).fill(0, position));
   const log = await world.open();
-  expect([log.state.kind, log.logEndOffset]).toEqual(['open', 22]);
+  expect([log.state.kind, log.logEndOffset]).toEqual([kind, 22]);
 });
 
 test('a repair removes invalid bytes after the last batch of a closed segment', async () => {
@@ -85,7 +69,7 @@ test('a repair removes invalid bytes after the last batch of a closed segment', 
   const { path } = placeOf(world, 0);
   world.node.disk.writeAtRest(path, Buffer.concat([world.node.disk.contentOf(path), Buffer.alloc(100, 1)]));
   const log = await world.open();
-  expect(log.damage).toMatchObject({ offset: 8, beyondRecoveryPoint: true });
+  expect(log.damage).toMatchObject({ offset: 8, position: 3 * batchBytes });
   await world.complete(log.lifecycle.truncateTo(permit, 8));
   expect([log.state.kind, log.logEndOffset]).toEqual(['open', 8]);
   expect(world.node.disk.contentOf(path)).toHaveLength(3 * batchBytes);

@@ -104,10 +104,12 @@ export class CleanedSegment {
     await rename(logSuffix + cleanedSuffix, logSuffix + swapSuffix);
     await disk.syncDirectory(directory);
     const facts = { firstCrc: this.#firstCrc, extent: this.#content.extent };
+    for (const segment of old) segment.formerFacts = segment.facts;
     try {
       await record({ segments: { ...without(old.map((each) => each.baseOffset)), [baseOffset]: facts } });
     } catch (error) {
       if (!isDiskShortage(error)) throw error;
+      for (const segment of old) segment.formerFacts = undefined;
       await disk.remove(pathOf(this.#place, logSuffix + swapSuffix));
       return undefined;
     }
@@ -172,9 +174,13 @@ export function belongsToSwap(name: string): boolean {
 async function finishSwap(state: StateFile, baseOffset: number, present: readonly number[]): Promise<boolean> {
   const { disk, directory } = state;
   const path = pathOf({ directory, baseOffset }, logSuffix + swapSuffix);
-  const { extent } = await describeSegment(disk, { path, baseOffset, mayHaveGaps: true });
-  const recorded = state.facts.segments[baseOffset]?.extent;
-  const isRecorded = (['bytes', 'endOffset', 'lastCrc'] as const).every((name) => extent[name] === recorded?.[name]);
+  const { firstCrc, extent } = await describeSegment(disk, { path, baseOffset, mayHaveGaps: true });
+  const recorded = state.facts.segments[baseOffset];
+  const expected = { crcSum: extent.crcSum, ...recorded?.extent };
+  // A cleaning that only sets delete horizons can keep the size and the last batch.
+  const isRecorded =
+    firstCrc === recorded?.firstCrc &&
+    (['bytes', 'endOffset', 'lastCrc', 'crcSum'] as const).every((name) => extent[name] === expected[name]);
   if (!isRecorded && present.includes(baseOffset)) {
     await disk.remove(path);
     return false;

@@ -12,7 +12,7 @@ import { currentPath } from '../directories/movable-directory.ts';
 import { budgetOf } from '../directories/space-budget.ts';
 import { readIfExists } from '../files/checkpoint-file.ts';
 import { ignoreFullDisk } from '../shortage.ts';
-import type { SegmentExtent } from '../state/facts.ts';
+import type { SegmentExtent, SegmentFacts } from '../state/facts.ts';
 import type { StateFile } from '../state/state-file.ts';
 import { type BadBatch, scanBatches } from './batch-scan.ts';
 import type { DeferralBudget } from './deferral-budget.ts';
@@ -106,6 +106,8 @@ export class Segment {
   isGone = false;
   /** See `earlier/understated-batches.ts`. Undefined until this process has seen the headers. */
   hasUnderstatedBatches: boolean | undefined;
+  /** Set before the state forgets this file or describes its replacement, for those who still read it. */
+  formerFacts: SegmentFacts | undefined;
 
   readonly place: SegmentPlace;
   #file: SegmentFile | undefined;
@@ -195,8 +197,13 @@ export class Segment {
     return this.active.extent;
   }
 
+  /** What the state says about this file. */
+  get facts(): SegmentFacts {
+    return this.formerFacts ?? this.place.state.facts.segments[this.baseOffset] ?? {};
+  }
+
   get isDescribed(): boolean {
-    return this.place.state.facts.segments[this.baseOffset]?.extent?.bytes === this.#sizeBytes;
+    return this.facts.extent?.bytes === this.#sizeBytes;
   }
 
   get isOpen(): boolean {
@@ -457,6 +464,7 @@ export class Segment {
    */
   async renameToDeleted(): Promise<void> {
     this.isGone = true;
+    this.formerFacts = this.facts;
     const { disk } = this.place;
     for (const suffix of segmentSuffixes) {
       const path = this.path(suffix);
@@ -473,6 +481,7 @@ export class Segment {
   /** Closes and removes the files. */
   async remove(): Promise<void> {
     this.isGone = true;
+    this.formerFacts = this.facts;
     await this.close();
     for (const suffix of segmentSuffixes) await this.place.disk.remove(this.path(suffix));
   }

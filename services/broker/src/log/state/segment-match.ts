@@ -1,108 +1,126 @@
 import type { BatchHeader } from '@naru/record';
-import type { LeaderEpochs } from '../leader-epochs.ts';
 import type { LogDamage } from '../log-types.ts';
-import { type BadBatch, scanBatches } from '../segment/batch-scan.ts';
+import { type BadBatch, discontinuity, scanBatches } from '../segment/batch-scan.ts';
 import { logSuffix, type Segment } from '../segment/segment.ts';
 import { addToSum } from '../segment/segment-content.ts';
 import { headerAt } from '../segment/stored-header.ts';
-import type { SegmentExtent, SegmentFacts } from './facts.ts';
+import type { SegmentFacts } from './facts.ts';
 
 type Mismatch = Omit<LogDamage, 'file'>;
+type EpochOf = (offset: number) => number;
 
 const oneReadBytes = 65_536;
 
 const foreignReason = "the log's state does not describe this segment; if it is the right file, run naru log rebuild";
 
 /**
- * Compares the batches of a segment with the state of its log. The CRC of a batch covers neither its offset nor its
- * leader epoch, and a corrupt one at the end would make the log look newer than the other replicas (rows 62, 68).
+ * Compares the batches of a segment with the state of its log. The CRC of a batch shows neither that it belongs to this
+ * log, nor that its offset and its leader epoch are right (rows 62, 68, 98). Among gaps, a corrupt offset shows only in
+ * an overlap or in the sum of all offsets. The result is invalid if the log is truncated during the comparison.
  */
 export class SegmentMatch {
-  readonly #baseOffset: number;
+  /** Set when `visit` has returned a reason. Its place can be before that batch. */
+  mismatch: Mismatch | undefined;
+  readonly #segment: Segment;
   readonly #facts: SegmentFacts;
-  readonly #startOffset: number;
-  readonly #epochs: LeaderEpochs;
+  readonly #epochOf: EpochOf | undefined;
+  /** An open log may have appended gaps since its last sync. */
+  readonly #gapsEnd: number;
   #position = 0;
   #offset: number;
   #offsetsSum = 0;
   #crcSum = 0;
-  #mismatch: Mismatch | undefined;
-  /** The place before the last batch, if that batch follows a gap. */
+  /** The place before the last batch, if that batch follows a gap and no sum has confirmed it. */
   #gap: Omit<Mismatch, 'reason'> | undefined;
 
-  constructor({ baseOffset, place }: Segment, epochs: LeaderEpochs) {
-    this.#baseOffset = baseOffset;
-    this.#facts = place.state.facts.segments[baseOffset] ?? {};
-    this.#startOffset = place.state.facts.startOffset;
-    this.#epochs = epochs;
-    this.#offset = baseOffset;
+  constructor(
+    segment: Segment,
+    { epochOf, isRecovering }: { readonly epochOf?: EpochOf; readonly isRecovering?: true } = {},
+  ) {
+    this.#segment = segment;
+    this.#facts = segment.facts;
+    this.#epochOf = epochOf;
+    this.#gapsEnd = isRecovering ? (this.#facts.extent?.bytes ?? 0) : Number.POSITIVE_INFINITY;
+    this.#offset = segment.baseOffset;
   }
 
-  /** Called for each valid batch, starting with the first. Returns the reason why it cannot be in this log. */
+  /** Called for each valid batch, starting with the first. Returns why it or an earlier batch cannot be in this log. */
   visit(header: BatchHeader): string | undefined {
     const here = { offset: this.#offset, position: this.#position };
     this.#offsetsSum = addToSum(this.#offsetsSum, header.lastOffset);
     this.#crcSum = addToSum(this.#crcSum, header.crc);
-    if (!this.#isOwn(header)) {
-      this.#mismatch = { offset: this.#baseOffset, position: 0, reason: foreignReason, isForeign: true };
-      return foreignReason;
-    }
-    const reason = this.#wrongOffset(header) ?? wrongEpoch(header, this.#epochs, this.#startOffset);
-    if (reason !== undefined) {
-      this.#mismatch = { ...here, reason };
-      return reason;
-    }
-    this.#gap = header.baseOffset > here.offset ? here : undefined;
+    this.mismatch = this.#compare(header, here);
+    if (this.mismatch !== undefined) return this.mismatch.reason;
     this.#position += header.sizeBytes;
     this.#offset = header.lastOffset + 1;
+    this.#gap = header.baseOffset > here.offset && this.#position !== this.#facts.extent?.bytes ? here : undefined;
     return undefined;
   }
 
   /**
-   * Called with the batch at which the scan has stopped. Returns the first place at which a valid batch is in doubt. A
-   * corrupt offset can look like a gap, and shows only when the next batch overlaps it.
+   * Called with the batch at which a scan has stopped. Returns the first place at which a valid batch is in doubt. If
+   * two batches overlap after a gap, either may have the corrupt offset.
    */
-  explain({ reason }: BadBatch): Mismatch | undefined {
-    return this.#mismatch ?? (this.#gap && { ...this.#gap, reason });
+  explain({ reason, isMisplaced }: BadBatch): Mismatch | undefined {
+    return this.mismatch ?? (isMisplaced && this.#gap && { ...this.#gap, reason });
   }
 
-  #isOwn(header: BatchHeader): boolean {
+  #compare(header: BatchHeader, here: Omit<Mismatch, 'reason'>): Mismatch | undefined {
+    const { baseOffset, lastOffset, crc } = header;
     const { firstCrc, extent } = this.#facts;
-    if (this.#position === 0 && header.crc !== firstCrc) return false;
-    const end = this.#position + header.sizeBytes;
-    if (extent === undefined || end < extent.bytes || this.#position >= extent.bytes) return true;
-    const { bytes, offsetsSum = this.#offsetsSum, crcSum = this.#crcSum } = extent;
-    return end === bytes && endsExtent(header, extent) && offsetsSum === this.#offsetsSum && crcSum === this.#crcSum;
+    const { bytes = 0, endOffset = 0, offsetsSum = this.#offsetsSum, crcSum = this.#crcSum } = extent ?? {};
+    const start = { offset: this.#segment.baseOffset, position: 0 };
+    const end = here.position + header.sizeBytes;
+    const isInside = here.position < bytes;
+    const isLast = isInside && (end >= bytes || lastOffset + 1 === endOffset);
+    const isOtherEnd = isLast && (end !== bytes || crc !== extent?.lastCrc || crcSum !== this.#crcSum);
+    if (isOtherEnd || (here.position === 0 && crc !== firstCrc))
+      return { ...start, reason: foreignReason, isForeign: true };
+    const fits = !isInside || (isLast ? lastOffset + 1 === endOffset : lastOffset < endOffset);
+    const reason =
+      discontinuity(baseOffset, here.offset, this.#segment.mayHaveGaps && here.position < this.#gapsEnd) ??
+      (fits ? undefined : `the batch ends at offset ${lastOffset + 1}, but its segment at ${endOffset}`) ??
+      (this.#epochOf && wrongEpoch(header, this.#segment, this.#epochOf));
+    if (reason !== undefined) return { ...here, reason };
+    if (isLast && offsetsSum !== this.#offsetsSum) return { ...start, reason: 'a batch has a corrupt base offset' };
+    return undefined;
   }
+}
 
-  #wrongOffset({ baseOffset, lastOffset }: BatchHeader): string | undefined {
-    const { bytes = 0, endOffset = 0 } = this.#facts.extent ?? {};
-    const fits = this.#position < bytes ? lastOffset < endOffset : baseOffset === this.#offset;
-    return fits ? undefined : `the batch has offset ${baseOffset} instead of ${this.#offset}`;
-  }
+/** Reads a whole segment of an open log, and returns why it differs from the state. Throws `DiskError`. */
+export async function findMismatch(segment: Segment): Promise<string | undefined> {
+  const scan = async (): Promise<string | undefined> => {
+    const file = await segment.file();
+    const match = new SegmentMatch(segment);
+    const from = { position: 0, offset: segment.baseOffset, end: segment.sizeBytes, mayHaveGaps: true };
+    return (await scanBatches(file, from, (header) => match.visit(header))).bad?.reason;
+  };
+  // A truncation during a scan looks like corruption, so a second scan must confirm it.
+  return (await scan()) && scan();
 }
 
 /**
  * Whether a segment has the size, the first batch and the last batch that the state describes. A small one is compared
  * completely, and the scrubber does that for the others. Throws `DiskError`.
  */
-export async function hasDescribedEnds(segment: Segment, epochs: LeaderEpochs): Promise<boolean> {
-  const { disk, state } = segment.place;
-  const { firstCrc, extent } = state.facts.segments[segment.baseOffset] ?? {};
+export async function hasDescribedEnds(segment: Segment, epochOf: EpochOf): Promise<boolean> {
+  const { firstCrc, extent } = segment.facts;
   if (extent?.bytes !== segment.sizeBytes) return false;
   if (segment.isEmpty) return true;
   // A handle of its own, so that startup does not leave every segment open.
-  const file = await disk.open(segment.path(logSuffix));
+  const file = await segment.place.disk.open(segment.path(logSuffix));
   try {
     if (extent.bytes <= oneReadBytes) {
-      const match = new SegmentMatch(segment, epochs);
+      const match = new SegmentMatch(segment, { epochOf });
       const all = { position: 0, offset: segment.baseOffset, mayHaveGaps: segment.mayHaveGaps };
       return (await scanBatches(file, all, (header) => match.visit(header))).bad === undefined;
     }
     if ((await headerAt(file, 0))?.crc !== firstCrc) return false;
     const from = { position: extent.lastPosition, offset: segment.baseOffset, mayHaveGaps: true };
     const { bad } = await scanBatches(file, from, (header) =>
-      endsExtent(header, extent) ? wrongEpoch(header, epochs, state.facts.startOffset) : foreignReason,
+      header.crc === extent.lastCrc && header.lastOffset + 1 === extent.endOffset
+        ? wrongEpoch(header, segment, epochOf)
+        : foreignReason,
     );
     return bad === undefined;
   } finally {
@@ -110,13 +128,9 @@ export async function hasDescribedEnds(segment: Segment, epochs: LeaderEpochs): 
   }
 }
 
-function endsExtent({ crc, lastOffset }: BatchHeader, { lastCrc, endOffset }: SegmentExtent): boolean {
-  return crc === lastCrc && lastOffset + 1 === endOffset;
-}
-
 /** The state has no epochs of deleted records. */
-function wrongEpoch(header: BatchHeader, epochs: LeaderEpochs, startOffset: number): string | undefined {
+function wrongEpoch(header: BatchHeader, { place }: Segment, epochOf: EpochOf): string | undefined {
   const { lastOffset, partitionLeaderEpoch: epoch } = header;
-  const known = lastOffset < startOffset ? epoch : epochs.epochOf(lastOffset);
+  const known = lastOffset < place.state.facts.startOffset ? epoch : epochOf(lastOffset);
   return epoch === known ? undefined : `the batch has leader epoch ${epoch} instead of ${known}`;
 }

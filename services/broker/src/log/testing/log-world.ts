@@ -2,15 +2,18 @@ import { silentLogger } from '@naru/observability';
 import { BatchBuilder, type Compression } from '@naru/record';
 import { createSimulation, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
 import type { CleanerSettings } from '../compaction/cleaner.ts';
+import { logManifestFile } from '../files/log-manifest.ts';
 import { defaultLogConfig, type LogConfig } from '../log-config.ts';
 import type { StorageError } from '../log-errors.ts';
 import { LogManager } from '../log-manager.ts';
 import type { LogManagerOptions, SeveralDirectories } from '../log-manager-options.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import { rebuildState } from '../state/rebuild.ts';
 import { permit } from './permit.ts';
 
 export const topicId = 'AAAAAAAAAAAAAAAAAAAAAA';
 export const dataDirectory = '/data';
+export const manifestPath = `${dataDirectory}/${logManifestFile}`;
 
 /** Limits that are small enough to be reached by a few batches. */
 export const smallConfig: LogConfig = {
@@ -112,6 +115,17 @@ export class LogWorld {
   async open(): Promise<PartitionLog> {
     await this.start();
     return this.log();
+  }
+
+  /** Rebuilds the state of a damaged log from its segments, and returns the log that replaces it. */
+  rebuild(log: PartitionLog): Promise<PartitionLog> {
+    const { topic, partition, topicId } = log;
+    const known = { topic, partition, topicId, sequence: 0, recoveryPoint: log.facts.recoveryPoint };
+    return this.complete(
+      this.manager.reopen(permit, log, async (directory) => {
+        await rebuildState(this.node.runtime, { ...known, directory });
+      }),
+    );
   }
 
   path(file: string, topic = 'topic'): string {
