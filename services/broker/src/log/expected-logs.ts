@@ -84,7 +84,8 @@ export class ExpectedLogs {
       const name = nameOf(log);
       if (this.#missing.has(name)) continue;
       const known = log.facts.damage && this.entryFor(log);
-      this.#manifest.set(name, known ? { ...known, topicId: log.topicId } : log.manifestEntry);
+      const entry = known ?? { ...log.manifestEntry, startOffset: log.facts.startOffset };
+      this.#manifest.set(name, { ...entry, topicId: log.topicId });
     }
     return ignoreFullDisk(this.#manifest.save());
   }

@@ -25,13 +25,15 @@ export async function loadLogs(directory: LogDirectory, registry: LogRegistry, o
   const listings = new Map<string, string[]>();
   await forEachConcurrently(names, async (name) => {
     const { kind } = classifyName(name);
-    if (kind === 'deleted') await disk.remove(`${directory.path}/${name}`);
     if (kind === 'future') directory.futures.push(name);
     const files = kind === 'partition' ? await listIfDirectory(disk, `${directory.path}/${name}`) : undefined;
     if (files !== undefined) listings.set(name, files);
     if (files?.includes(incomingMarkFile)) directory.incoming.add(name);
   });
   await convertDirectory({ disk, random: runtime.random, logger }, directory, listings);
+  // The conversion needs these names.
+  const deleted = names.filter((name) => classifyName(name).kind === 'deleted');
+  await forEachConcurrently(deleted, (name) => disk.remove(`${directory.path}/${name}`));
   const states = new Map<string, StateFile>();
   const unidentified: string[] = [];
   try {

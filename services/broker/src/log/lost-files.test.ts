@@ -147,9 +147,7 @@ describe.each([
         const log = await world.log();
         if (isDamaged) {
           expect(segmentsOf(filesOf(world)), name).toEqual(segmentsOf(used.files));
-          // Without the log start offset, deleted records of the first segment return.
-          const rebuilt = await committedOf(world, await world.rebuild(log));
-          expect(rebuilt.slice(-used.served.length), name).toEqual(used.served);
+          expect(await committedOf(world, await world.rebuild(log)), name).toEqual(used.served);
           continue;
         }
         expect([log.logStartOffset, log.logEndOffset], name).toEqual([used.logStartOffset, used.logEndOffset]);

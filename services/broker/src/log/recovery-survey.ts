@@ -65,7 +65,7 @@ export class SegmentSurvey {
   }
 
   async #scan(segment: Segment, next: Segment | undefined): Promise<Flaw | undefined> {
-    const match = new SegmentMatch(segment, { epochOf: this.#epochOf, isRecovering: true });
+    const match = new SegmentMatch(segment, this.#epochOf);
     const bad = await segment.rescan((header, batch) => match.visit(header) ?? this.#visit(header, batch));
     const file = segment.path(logSuffix);
     const mismatch = bad && match.explain(bad);

@@ -18,6 +18,8 @@ export interface ManifestEntry {
   readonly sequence?: number;
   /** Keeps the salvage of a log without its state from using an offset twice. */
   readonly recoveryPoint?: number;
+  /** Keeps a rebuilt state from serving deleted records again. */
+  readonly startOffset?: number;
 }
 
 interface Content {
@@ -79,6 +81,7 @@ export class LogManifest {
       known !== undefined &&
       known.topicId === entry.topicId &&
       known.sequence === entry.sequence &&
+      known.startOffset === entry.startOffset &&
       known.recoveryPoint === entry.recoveryPoint;
     if (isSame) return;
     this.#entries.set(name, entry);

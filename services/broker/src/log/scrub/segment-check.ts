@@ -63,7 +63,7 @@ class SegmentCheck {
   constructor(segment: Segment, options: SegmentCheckOptions) {
     this.#segment = segment;
     this.#options = options;
-    this.#match = new SegmentMatch(segment, options);
+    this.#match = new SegmentMatch(segment, options.epochOf);
     this.#sizeBytes = segment.writtenBytes;
     this.#endOffset = segment.nextOffset;
     this.#isWhole = segment.writtenBytes === segment.sizeBytes;

@@ -8,7 +8,6 @@ import { segmentName } from './segment.ts';
 
 /** Each batch has two records. A segment holds three batches. */
 const baseOffsets = [0, 2, 6, 8, 12, 14, 16, 20, 26];
-const endOffset = 28;
 const batchBytes = batch(2).length;
 
 /** A follower's log, of which `syncedCount` batches were synced. */
@@ -48,9 +47,15 @@ test.each([...baseOffsets.keys()])('a flipped bit in the base offset of batch %i
   }
 });
 
-test('a gap that was never synced is not trusted, and costs no synced batch', async () => {
-  const log = await (await killedLog(8)).open();
-  expect(log.damage).toMatchObject({ offset: 22, beyondRecoveryPoint: true });
+test('gaps that were never synced are kept after a crash', async () => {
+  expect(await (await killedLog(6)).open()).toMatchObject({ damage: undefined, logEndOffset: 28 });
+});
+
+test('an unsynced batch cannot move beyond the gaps that were appended', async () => {
+  const world = await killedLog(8);
+  const { path, position } = placeOf(world, 8);
+  world.node.disk.flipBit(path, 8 * (position + 6));
+  expect((await world.open()).damage).toMatchObject({ offset: 22, beyondRecoveryPoint: true });
 });
 
 test.each([

@@ -16,7 +16,7 @@ export interface SegmentExtent {
 export interface SegmentFacts {
   /** Recorded before the first batch is written. */
   readonly firstCrc?: number | undefined;
-  /** Recorded with the recovery point. Only these batches may have gaps between them. */
+  /** Recorded with the recovery point. Later batches have no gaps, except below `LogFacts.gapsEnd`. */
   readonly extent?: SegmentExtent | undefined;
 }
 
@@ -34,6 +34,8 @@ export interface LogFacts {
   epochs: Record<number, number>;
   /** By base offset. */
   segments: Record<number, SegmentFacts>;
+  /** The end of the last append with gaps. Recorded before its batches are written. */
+  gapsEnd?: number;
   /** The valid checksums of each snapshot and transaction index, by name. There are two while it is replaced. */
   files: Record<string, readonly number[]>;
   /** No ABORT marker is below this offset. Undefined if there is none below the recovery point. */

@@ -11,7 +11,7 @@ export function noteIfLost(state: StateFile, listed: ManifestEntry | undefined, 
   const { sequence = 0, recoveryPoint = 0 } = listed ?? {};
   if (state.sequence > 0 && state.sequence >= sequence) return;
   const baseOffsets = baseOffsetsIn(files);
-  const startOffset = Math.max(state.facts.startOffset, baseOffsets[0] ?? 0);
+  const startOffset = Math.max(state.facts.startOffset, listed?.startOffset ?? 0, baseOffsets[0] ?? 0);
   const problem =
     state.sequence > 0
       ? 'is outdated or cut'

@@ -24,7 +24,6 @@ export class SegmentMatch {
   readonly #segment: Segment;
   readonly #facts: SegmentFacts;
   readonly #epochOf: EpochOf | undefined;
-  /** An open log may have appended gaps since its last sync. */
   readonly #gapsEnd: number;
   #position = 0;
   #offset: number;
@@ -33,14 +32,12 @@ export class SegmentMatch {
   /** The place before the last batch, if that batch follows a gap and no sum has confirmed it. */
   #gap: Omit<Mismatch, 'reason'> | undefined;
 
-  constructor(
-    segment: Segment,
-    { epochOf, isRecovering }: { readonly epochOf?: EpochOf; readonly isRecovering?: true } = {},
-  ) {
+  /** Without `epochOf`, the leader epochs are not compared. */
+  constructor(segment: Segment, epochOf?: EpochOf) {
     this.#segment = segment;
     this.#facts = segment.facts;
     this.#epochOf = epochOf;
-    this.#gapsEnd = isRecovering ? (this.#facts.extent?.bytes ?? 0) : Number.POSITIVE_INFINITY;
+    this.#gapsEnd = segment.place.state.facts.gapsEnd ?? 0;
     this.#offset = segment.baseOffset;
   }
 
@@ -78,7 +75,7 @@ export class SegmentMatch {
       return { ...start, reason: foreignReason, isForeign: true };
     const fits = !isInside || (isLast ? lastOffset + 1 === endOffset : lastOffset < endOffset);
     const reason =
-      discontinuity(baseOffset, here.offset, this.#segment.mayHaveGaps && here.position < this.#gapsEnd) ??
+      discontinuity(baseOffset, here.offset, this.#segment.mayHaveGaps && (isInside || lastOffset < this.#gapsEnd)) ??
       (fits ? undefined : `the batch ends at offset ${lastOffset + 1}, but its segment at ${endOffset}`) ??
       (this.#epochOf && wrongEpoch(header, this.#segment, this.#epochOf));
     if (reason !== undefined) return { ...here, reason };
@@ -111,7 +108,7 @@ export async function hasDescribedEnds(segment: Segment, epochOf: EpochOf): Prom
   const file = await segment.place.disk.open(segment.path(logSuffix));
   try {
     if (extent.bytes <= oneReadBytes) {
-      const match = new SegmentMatch(segment, { epochOf });
+      const match = new SegmentMatch(segment, epochOf);
       const all = { position: 0, offset: segment.baseOffset, mayHaveGaps: segment.mayHaveGaps };
       return (await scanBatches(file, all, (header) => match.visit(header))).bad === undefined;
     }

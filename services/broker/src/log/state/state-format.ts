@@ -106,6 +106,7 @@ const changeFields: Record<keyof LogChange, Check> = {
   epochs: tableOf(wholeNumber, isCount),
   segments: tableOf(wholeNumber, objectOf({ firstCrc: optional(isCount), extent: optional(isExtent) })),
   files: tableOf(/^[a-z\d]/i, (value) => Array.isArray(value) && value.every(isCount)),
+  gapsEnd: removable(isCount),
   firstAbort: removable(isCount),
   removedBelow: removable(isCount),
   copiedAt: removable(isCount),
