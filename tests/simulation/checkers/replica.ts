@@ -5,6 +5,7 @@ import { require } from '../swarm/violation.ts';
 import type { World } from '../swarm/world.ts';
 import { compactedTopics } from './compaction.ts';
 import type { CommittedState, Member } from './control.ts';
+import { DurabilityChecker } from './durability.ts';
 import { SecondCopyChecker } from './second-copy.ts';
 import { LogCursor } from './stored-log.ts';
 import { describe, type PartitionTruth, type Replica, type Truth } from './truth.ts';
@@ -41,6 +42,7 @@ export class ReplicaChecker {
   readonly #truth: Truth;
   readonly #atlas: FaultAtlas;
   readonly #secondCopy: SecondCopyChecker;
+  readonly #durability: DurabilityChecker;
   readonly #seen = new WeakMap<Broker, Map<Replica, Seen>>();
   readonly #durable = new Map<PartitionTruth, Map<SimulatedNode, number>>();
 
@@ -49,6 +51,7 @@ export class ReplicaChecker {
     this.#truth = truth;
     this.#atlas = atlas;
     this.#secondCopy = new SecondCopyChecker(world);
+    this.#durability = new DurabilityChecker(world, atlas);
   }
 
   afterEvent(broker: Broker): void {
@@ -63,6 +66,7 @@ export class ReplicaChecker {
       if (before === undefined) {
         before = this.#first(partition);
         seen.set(partition, before);
+        this.#durability.opened(broker, partition);
       }
       if (!isAsSeen(partition, before)) this.#compare(broker, before);
     }
@@ -227,8 +231,8 @@ export class ReplicaChecker {
     return compactedTopics.has(replica.topic) || this.#isDamaged(brokerId, replica);
   }
 
-  #isDamaged(brokerId: number, replica: Replica, paths?: Set<string>): boolean {
-    return brokerId === this.#atlas.victim && this.#atlas.isDamaged(replica.log.directory, paths);
+  #isDamaged(brokerId: number, replica: Replica): boolean {
+    return brokerId === this.#atlas.victim && this.#atlas.isDamaged(replica.log.directory);
   }
 
   /** R4, R10: a leader's high watermark advanced from `from` to its current value. */

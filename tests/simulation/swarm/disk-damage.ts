@@ -59,7 +59,7 @@ function strike(
 }
 
 function drawDamage({ random, atlas }: Scene, victim: string, before: DiskImage, isAllowed: (path: string) => boolean) {
-  // Most files are indexes and markers, so each type of target is drawn equally often, regardless of its file count.
+  // Most files are indexes, so each type of target is drawn equally often, regardless of its file count.
   const sorts = [...Map.groupBy(targetsOn(before), ({ name, paths }) => sortOf(name, paths, before)).values()];
   for (let attempt = 0; attempt < attemptsMax && sorts.length > 0; attempt++) {
     const target = pick(pick(sorts, random), random);

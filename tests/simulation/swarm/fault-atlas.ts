@@ -20,8 +20,6 @@ export class FaultAtlas {
   readonly victim: number;
   /** Paths of the files that were damaged so far. */
   readonly damaged = new Set<string>();
-  /** Paths of the small files that were damaged so far, which costs no record. */
-  readonly damagedSmallFiles = new Set<string>();
   /** A data directory of the victim is unmounted, so its files are not at their paths. */
   isUnmounted = false;
   readonly #backups = new Map<string, Backups>();
@@ -75,9 +73,9 @@ export class FaultAtlas {
   }
 
   /** Whether the run has damaged the log in this directory. A move to another data directory copies the damage. */
-  isDamaged(directory: string, paths = this.damaged): boolean {
+  isDamaged(directory: string): boolean {
     const name = `/${directory.split('/').at(-1)}/`;
-    for (const path of paths) if (path.includes(name)) return true;
+    for (const path of this.damaged) if (path.includes(name)) return true;
     return false;
   }
 }

@@ -1,6 +1,7 @@
 import type { SimulatedNode } from '@naru/runtime/simulated';
 import type { Backup } from '../backup/backup.ts';
 import { backupFaults } from '../backup/faults.ts';
+import { logManifestFile } from '../../../services/broker/src/log/files/log-manifest.ts';
 import { unidentifiedDirectory } from '../damage/file-damage.ts';
 import { procedureFaults } from '../procedures/faults.ts';
 import { queueFaults } from '../queues/faults.ts';
@@ -80,7 +81,7 @@ export class FaultScript {
   /** Several faults before one start can destroy all copies of a directory's identity. The operator then empties it. */
   #emptyIfUnidentified({ name, disk }: SimulatedNode, text: string): void {
     const [directory] = /^\/data2?/.exec(text) ?? [];
-    const wasDamaged = name === this.atlas.host && this.atlas.damaged.has(`${directory}/log-manifest`);
+    const wasDamaged = name === this.atlas.host && this.atlas.damaged.has(`${directory}/${logManifestFile}`);
     if (!wasDamaged || !unidentifiedDirectory.test(text)) return;
     const [image, isRemoved] = [disk.image(), (path: string): boolean => path.startsWith(`${directory}/`)];
     for (const path of image.keys()) if (isRemoved(path)) this.atlas.damaged.add(path);
