@@ -5,7 +5,8 @@ import { SeededRandom } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
 import { testSeeds } from '../../harness/test-seeds.ts';
 import { Operator } from '../coordinators/operator.ts';
-import { withUncheckedEpoch } from '../damage/file-damage.ts';
+import { withBit } from '../damage/file-damage.ts';
+import { acceptEpochs } from './stored-state.ts';
 
 const segment = '/data/t-0/00000000000000000000.log';
 const values = ['a', 'b', 'c', 'd', 'e', 'f'];
@@ -32,13 +33,14 @@ function epochsOf({ cluster }: Operator, id: number, path = segment): number[] {
   return [...batchesOf(bytes)].map(({ header }) => header.partitionLeaderEpoch);
 }
 
-/** Changes the epochs of the first batches of a stopped broker, and removes the files that refute them. */
+/** Changes the epochs of the first batches of a stopped broker, and makes its state agree. */
 function setEpochs({ cluster }: Operator, id: number, epochs: readonly number[]): void {
   const { disk } = cluster.node(`b${id}`);
   const bytes = Buffer.from(disk.contentOf(segment));
   for (const [i, { position }] of [...batchesOf(bytes)].slice(0, epochs.length).entries())
     bytes.writeInt32BE(epochs[i] ?? 0, position + batchLayout.partitionLeaderEpoch);
-  disk.restore(new Map(withUncheckedEpoch(disk.image(), segment)).set(segment, { kind: 'file', modifiedMs: 0, bytes }));
+  disk.writeAtRest(segment, bytes);
+  acceptEpochs(disk, '/data/t-0');
 }
 
 function quarantining({ cluster }: Operator): number[] {
@@ -96,16 +98,14 @@ test('a follower forgets an epoch without records that begins too early, and kee
   const operator = await withEarlyEpoch([1, 3]);
   const { cluster } = operator;
   setEpochs(operator, 3, [0, 0, 0]);
-  const { disk } = cluster.node('b3');
-  const bytes = Buffer.from(`0\n2\n0 0\n${epochsOf(operator, 1)[4]} 3\n`);
-  disk.restore(new Map(disk.image()).set('/data/t-0/leader-epoch-checkpoint', { kind: 'file', modifiedMs: 0, bytes }));
+  acceptEpochs(cluster.node('b3').disk, '/data/t-0', { [epochsOf(operator, 1)[4] as number]: 3 });
   await cluster.restartBroker(3);
   await cluster.sim.runUntil(() => cluster.isrOf('t', 0).includes(3), 5_000);
   expect(quarantining(operator)).toEqual([]);
   expect(epochsOf(operator, 3)).toEqual(epochsOf(operator, 1));
 });
 
-// Recovery doubts an epoch that only one batch has. With two batches, the log is elected and then outvoted.
+// The log is elected and then outvoted.
 test.each([[[1]], [[1, 1]]])(
   'a log whose last epoch begins too late, with the batches %j, is replaced',
   async (late) => {
@@ -156,11 +156,7 @@ test.each([
   expect(await operator.read('t')).toEqual([...values, 'g']);
 });
 
-test.each([
-  { epoch: 'wrong', victims: [3], replaced: 60 },
-  { epoch: 'right', victims: [3], replaced: 0 },
-  { epoch: 'right', victims: [1, 2, 3], replaced: 0 },
-])('many logs that have lost the files of a $epoch epoch on $victims rejoin beside a slow peer', async (lost) => {
+test.each(['a wrong epoch', 'no state'])('many logs with %s rejoin beside a slow peer', async (damage) => {
   const operator = await Operator.start(1, { 'log.journal.bytes': 0, 'min.insync.replicas': 2 }, 1);
   const { cluster, client } = operator;
   const partitions = [...Array(60).keys()];
@@ -177,22 +173,21 @@ test.each([
   await stop(operator, 1);
   await cluster.restartBroker(1);
   await cluster.sim.runUntil(isWhole);
-  if (lost.epoch === 'right') await send('c');
-  for (const id of lost.victims) await stop(operator, id);
-  if (lost.epoch === 'wrong') await send('c');
-  for (const id of lost.victims) {
-    const { disk } = cluster.node(`b${id}`);
-    const paths = lost.epoch === 'wrong' ? partitions.map((each) => segment.replace('t-0', `t-${each}`)) : [];
-    const image = paths.reduce((each, path) => withUncheckedEpoch(each, path, 0), disk.image());
-    disk.restore(new Map([...image].filter(([path]) => !path.includes('epoch'))));
+  await stop(operator, 3);
+  await send('c');
+  const { disk } = cluster.node('b3');
+  for (const directory of partitions.map((partition) => `/data/t-${partition}`)) {
+    disk.restore(withBit(disk.image(), segment.replace('/data/t-0', directory), 'epoch', 0));
+    if (damage === 'no state') disk.loseFile(`${directory}/log-state`);
+    else acceptEpochs(disk, directory);
   }
   cluster.sim.network.setDelay('b3', 'b1', { minMs: 200, meanMs: 300 });
-  for (const id of lost.victims) cluster.restartLater(id);
+  cluster.restartLater(3);
   await cluster.sim.runFor(1_000);
   await send('d');
   await cluster.sim.runUntil(isWhole, 45_000);
   const files = cluster.brokerIds.flatMap((id) => [...cluster.node(`b${id}`).disk.files().keys()]);
-  expect(files.filter((path) => /-stray.*\.log$/.test(path))).toHaveLength(lost.replaced);
+  expect(files.filter((path) => /-stray.*\.log$/.test(path))).toHaveLength(partitions.length);
   expect(await operator.read('t', 59)).toEqual(values.slice(0, 4));
 });
 

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { withUncheckedEpoch } from '../damage/file-damage.ts';
+import { withBit } from '../damage/file-damage.ts';
 import { electionStage, topic } from '../replication/election-stage.ts';
 import { replicaBytes } from '../workload.ts';
+import { acceptEpochs } from './stored-state.ts';
 
 const usual = {
   stop: 'killed',
@@ -12,6 +13,8 @@ const usual = {
   bit: 8,
   replicas: [1, 2, 3],
   extraCrashes: 0,
+  /** The state is `kept`, is `lost`, or has `accepted` the epoch. */
+  state: 'accepted',
 };
 const positions = [0, 1, 2];
 const cases: Partial<typeof usual>[] = [
@@ -22,20 +25,20 @@ const cases: Partial<typeof usual>[] = [
   ),
   ...[1, 2].flatMap((minIsr) => [
     ...positions.map((position) => ({ members: 2, minIsr, position })),
-    ...[0, 1, 2, 30, 31].map((bit) => ({ members: 2, minIsr, bit })),
+    ...[0, 1, 2, 30, 31].map((bit) => ({ members: 2, minIsr, bit, state: bit === 30 ? 'accepted' : 'kept' })),
     { replicas: [1, 2], minIsr },
   ]),
   // Without its journal, the log is also shorter than the others. A low bit gives an epoch that the partition has
   // reached.
   ...[2, 3].flatMap((members) =>
-    [0, 1, 2, 8].flatMap((bit) => [0, 1].map((position) => ({ stop: 'power', members, minIsr: 2, bit, position }))),
+    [0, 1, 2, 8].flatMap((bit) => ['kept', 'lost'].map((state, position) => ({ stop: 'power', members, minIsr: 2, bit, position, state }))),
   ),
-  ...[1, 2].map((extraCrashes) => ({ stop: 'power', members: 2, bit: 0, extraCrashes })),
+  ...[1, 2].map((extraCrashes) => ({ stop: 'power', members: 2, bit: 0, extraCrashes, state: 'kept' })),
 ];
 
 /** Restarts all brokers. The last batch of a segment on broker 1 has a wrong epoch. */
 async function restartWithCorruptEpoch(changes: Partial<typeof usual>) {
-  const { stop, segment, position, members, minIsr, bit, replicas, extraCrashes } = { ...usual, ...changes };
+  const { stop, segment, position, members, minIsr, bit, replicas, extraCrashes, state } = { ...usual, ...changes };
   const configs = { 'segment.ms': '1000', 'min.insync.replicas': `${minIsr}` };
   const stage = await electionStage(configs, { replicas, brokerConfig: { 'recovery.wait.max.ms': -1 } });
   const { cluster, sim, write } = stage;
@@ -49,7 +52,10 @@ async function restartWithCorruptEpoch(changes: Partial<typeof usual>) {
   if (stop === 'power') cluster.node('b1').losePower({ unsynced: 'lost' });
   for (const id of cluster.brokerIds) cluster.crashBroker(id);
   const { disk } = cluster.node('b1');
-  disk.restore(withUncheckedEpoch(disk.image(), segments.at(segment)?.path('.log') ?? '', bit));
+  const image = withBit(disk.image(), segments.at(segment)?.path('.log') ?? '', 'epoch', bit);
+  disk.restore(new Map([...image].filter(([path]) => !path.endsWith('.journal'))));
+  if (state === 'lost') disk.loseFile(`/data/${topic}-0/log-state`);
+  if (state === 'accepted') acceptEpochs(disk, `/data/${topic}-0`);
   await sim.runFor(10_000);
   for (let crash = 0; crash < extraCrashes; crash++) {
     await cluster.restartBroker(1);
@@ -65,7 +71,7 @@ async function restartWithCorruptEpoch(changes: Partial<typeof usual>) {
   return { ...stage, replicas };
 }
 
-describe('row 66: a corrupt leader epoch that no checkpoint refutes loses no records, and stops no broker', () => {
+describe('row 66: a corrupt leader epoch loses no records, and stops no broker', () => {
   test.each(cases)('the partition recovers with %j', async (changes) => {
     const { cluster, sim, values, write, read, replicas } = await restartWithCorruptEpoch(changes);
     await sim.runFor(5_000);

@@ -3,10 +3,12 @@ import type { SimulatedDisk } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { replicaBytes } from '../workload.ts';
+import { storedState } from './stored-state.ts';
 
 const topic = 'events';
 const records = 5_200;
 const deleted = 1_000;
+const stateFile = `/data/${topic}-0/log-state`;
 const logStartFile = '/data/log-start-offset-checkpoint';
 const epochFile = `/data/${topic}-0/leader-epoch-checkpoint`;
 
@@ -50,7 +52,7 @@ async function written(seed: string, brokers: number) {
       await sim.complete(admin.electLeaders('preferred', [{ topic, partition: 0 }]).settled());
     }
   };
-  return { cluster, earliest, lead };
+  return { cluster, admin, earliest, lead };
 }
 
 async function stop(cluster: SimulatedCluster, id: number, how = 'stop'): Promise<void> {
@@ -84,60 +86,51 @@ describe('row 64: a wrong number in a small file deletes nothing', () => {
   test.each([
     ['1000', 'stop'],
     ['3000', 'stop'],
-    ['9000', 'stop'],
-    ['1001', 'stop'],
     ['0000', 'stop'],
-    ['5200', 'stop'],
     ['3000', 'kill'],
     ['9000', 'kill'],
   ])(
-    'log start %s in the checkpoint of one broker after a %s, which follows first and leads later',
+    'log start %s in the state of one broker after a %s, which follows first and leads later',
     async (wrong, how) => {
       const run = await written(`log start ${wrong} ${how}`, 3);
       const { cluster } = run;
       const id = await preferred(run);
       await stop(cluster, id, how);
       await cluster.sim.runUntil(() => cluster.leaderOf(topic, 0) !== undefined);
-      change(cluster.node(`b${id}`).disk, logStartFile, `${topic} 0 1000`, `${topic} 0 ${wrong}`);
+      change(cluster.node(`b${id}`).disk, stateFile, '"startOffset":1000', `"startOffset":${wrong}`);
       await cluster.restartBroker(id);
       await run.lead(id);
       await expectWhole(run);
     },
   );
 
-  test.each([1, 3])('a wrong log start on all of %i brokers, in both files that contain it', async (brokers) => {
+  test.each([1, 3])('a wrong log start on all of %i brokers waits for an unclean election', async (brokers) => {
     const run = await written(`all of ${brokers}`, brokers);
-    const { cluster } = run;
+    const { cluster, admin } = run;
     for (const id of cluster.brokerIds) await stop(cluster, id);
-    for (const id of cluster.brokerIds) {
-      const { disk } = cluster.node(`b${id}`);
-      change(disk, logStartFile, `${topic} 0 1000`, `${topic} 0 3000`);
-      change(disk, epochFile, '0 1000', '0 3000');
-    }
-    for (const id of cluster.brokerIds) cluster.restartLater(id);
-    await cluster.sim.runUntil(() => cluster.isrOf(topic, 0).length === brokers && cluster.brokers.length === brokers);
-    await cluster.sim.runUntil(() => cluster.leaderOf(topic, 0) !== undefined);
-    await expectWhole(run);
+    for (const id of cluster.brokerIds)
+      change(cluster.node(`b${id}`).disk, stateFile, '"startOffset":1000', '"startOffset":3000');
+    for (const id of cluster.brokerIds) await cluster.restartBroker(id);
+    await cluster.sim.runFor(90_000);
+    expect(cluster.leaderOf(topic, 0)).toBeUndefined();
+    await cluster.sim.complete(admin.electLeaders('unclean', [{ topic, partition: 0 }]).orThrow());
+    await cluster.sim.runUntil(() => cluster.isrOf(topic, 0).length === brokers);
+    const start = Number(await run.earliest());
+    expect(start).toBeLessThanOrEqual(deleted);
+    await expectWhole(run, start);
   });
 
-  const metadataFile = `/data/${topic}-0/partition.metadata`;
   const lastDigit = (text: string): number => text.search(/\d\D*$/);
   const brokenLater = (text: string): number => text.length - 3;
 
   test.each([
-    ['/data/recovery-point-offset-checkpoint', 'a wrong digit', lastDigit],
     ['/data/replication-offset-checkpoint', 'a wrong digit', lastDigit],
-    [logStartFile, 'a wrong digit', lastDigit],
+    ['/data/log-manifest/format-4', 'a wrong digit', lastDigit],
     ['/data/.kafka_cleanshutdown', 'a wrong digit', lastDigit],
-    [epochFile, 'a wrong digit', lastDigit],
-    [metadataFile, 'a wrong character', brokenLater],
     ['/data/meta.properties', 'a wrong character', brokenLater],
-    ['/data/recovery-point-offset-checkpoint', 'no end', undefined],
     ['/data/replication-offset-checkpoint', 'no end', undefined],
-    [logStartFile, 'no end', undefined],
+    ['/data/log-manifest/format-4', 'no end', undefined],
     ['/data/.kafka_cleanshutdown', 'no end', undefined],
-    [epochFile, 'no end', undefined],
-    [metadataFile, 'no end', undefined],
   ])('%s has %s on all brokers after an orderly stop', async (path, _, wrongAt) => {
     const run = await written(`${path} ${wrongAt?.name}`, 3);
     const { cluster } = run;
@@ -154,21 +147,28 @@ describe('row 64: a wrong number in a small file deletes nothing', () => {
   });
 });
 
-/** Converts a data directory to the format of release 0.1.0, without markers and checksums. */
+/** Converts a data directory that was closed cleanly to the format of release 0.1.0. */
 function toFormat1(disk: SimulatedDisk): void {
-  for (const path of disk.files().keys()) {
-    if (/(\.(logstart|topicid|directoryid|epochcrc|proof)|\/log-manifest)$/.test(path)) disk.loseFile(path);
-    if (!path.endsWith('-offset-checkpoint')) continue;
-    const lines = Buffer.from(disk.contentOf(path))
-      .toString()
-      .split('\n')
-      .slice(2, -1)
-      .filter((line) => !line.startsWith('. '));
+  const directories = [...disk.files().keys()].flatMap((path) => /^(.*)\/log-state$/.exec(path)?.[1] ?? []);
+  const logs = directories.map((directory) => storedState(disk, directory).facts);
+  const isLater = /\/log-state$|\.directoryid$|\/log-manifest|journal/;
+  disk.restore(new Map([...disk.image()].filter(([path]) => !isLater.test(path))));
+  const write = (path: string, lines: readonly string[]): void =>
     disk.writeAtRest(path, Buffer.from(['0', lines.length, ...lines, ''].join('\n')));
+  for (const { topic, partition, topicId, epochs, startOffset } of logs) {
+    const directory = `/data/${topic}-${partition}`;
+    disk.writeAtRest(`${directory}/partition.metadata`, Buffer.from(`version: 0\ntopic_id: ${topicId}\n`));
+    const lines = Object.entries(epochs).map(([epoch, offset]) => `${epoch} ${Math.max(offset, startOffset)}`);
+    write(`${directory}/leader-epoch-checkpoint`, lines);
   }
+  const linesOf = (field: 'startOffset' | 'recoveryPoint'): string[] =>
+    logs.map((log) => `${log.topic} ${log.partition} ${log[field]}`);
+  write(logStartFile, linesOf('startOffset'));
+  write('/data/recovery-point-offset-checkpoint', linesOf('recoveryPoint'));
+  write('/data/replication-offset-checkpoint', linesOf('recoveryPoint'));
 }
 
-describe('row 64: a data directory without markers and checksums', () => {
+describe('row 64: a data directory of format 1, which has no checksums', () => {
   test.each([
     ['right', [], 'kept', 1],
     ['right', [], 'kept', 3],

@@ -10,10 +10,10 @@ const registration: BrokerRegistration = { ...identityOf(1), stopping: false, fe
 const published = (fields: Partial<BrokerRegistration>) =>
   decodeBroker(path, encodeBroker({ ...registration, ...fields }));
 
-function logEndsOf(count: number, more = {}) {
+function logEndsOf(count: number) {
   const ends = Array.from(
     { length: count },
-    (_, partition) => [partition, { leaderEpoch: 12, endOffset: 123_456_789, ...more }] as const,
+    (_, partition) => [partition, { leaderEpoch: 12, endOffset: 123_456_789 }] as const,
   );
   return new Map([[topicId, new Map(ends)]]);
 }
@@ -21,8 +21,7 @@ function logEndsOf(count: number, more = {}) {
 describe('the log ends in a registration', () => {
   test('are read as they were written', () => {
     const numbers = { leaderEpoch: fc.integer({ min: -1 }), endOffset: fc.maxSafeNat() };
-    const proven = fc.record(numbers, { noNullPrototype: true });
-    const end = fc.oneof(proven, fc.record({ ...numbers, proven }, { noNullPrototype: true }));
+    const end = fc.record(numbers, { noNullPrototype: true });
     const logEnds = fc.map(fc.stringMatching(/^[\w-]{22}$/), fc.map(fc.nat(), end));
     fc.assert(fc.property(logEnds, (ends) => void expect(published({ logEnds: ends }).logEnds).toEqual(ends)));
   });
@@ -38,11 +37,6 @@ describe('the log ends in a registration', () => {
   test('fit for 50,000 partitions, and are left out when they would prevent the registration', () => {
     expect(published({ logEnds: logEndsOf(50_000) }).logEnds?.get(topicId)?.size).toBe(50_000);
     expect(published({ logEnds: logEndsOf(60_000) }).logEnds).toBeUndefined();
-  });
-
-  test('still fit when 50,000 logs have lost their proofs', () => {
-    const { logEnds } = published({ logEnds: logEndsOf(50_000, { proven: { leaderEpoch: -1, endOffset: 0 } }) });
-    expect(logEnds).toEqual(logEndsOf(50_000));
   });
 
   test('still fit when 20,000 logs are damaged', () => {

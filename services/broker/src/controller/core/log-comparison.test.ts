@@ -259,32 +259,3 @@ describe('a follower that refuses to truncate its log (row 67)', () => {
     expect(decide(cluster, { minIsr })).toBeUndefined();
   });
 });
-
-describe('a log with a segment that lacks its proof (row 98)', () => {
-  function unprovenFrom(provenEnd: number, endOffset: number) {
-    const end = { leaderEpoch: 4, endOffset, proven: { leaderEpoch: 4, endOffset: provenEnd } };
-    return { logEnds: new Map([[topicIdOf('t'), new Map([[0, end]])]]) };
-  }
-
-  it.each([
-    ['loses at once if it is shorter', unprovenFrom(50, 99), endingAt(100), 2],
-    ['loses at once if it is as long', unprovenFrom(50, 100), endingAt(100), 2],
-    ['waits for a third member if only that segment makes it longer', unprovenFrom(50, 100), endingAt(50), undefined],
-    ['wins if it is longer without that segment', unprovenFrom(50, 100), endingAt(49), 1],
-    ['wins by its length if the other log lacks a proof too', unprovenFrom(0, 100), unprovenFrom(50, 99), 1],
-  ])('%s', async (_, first, second, leader) => {
-    const { cluster } = await allKilled();
-    await cluster.start(1, first);
-    await cluster.start(2, second);
-    expect(decide(cluster, { minIsr })?.after.leader).toBe(leader);
-  });
-
-  it.each([
-    ['has its proofs', endingAt(100), 3],
-    ['lacks the proof too', unprovenFrom(50, 100), 1],
-  ])('does not lose to a truncated log if a third member %s', async (_, third, leader) => {
-    const { cluster } = await allKilled();
-    for (const [i, end] of [unprovenFrom(50, 100), endingAt(60), third].entries()) await cluster.start(i + 1, end);
-    expect(decide(cluster, { minIsr })?.after.leader).toBe(leader);
-  });
-});

@@ -85,7 +85,7 @@ export class RemovalGate {
     for (const log of logs.findByName(name)) {
       if (log.topicId !== name.topicId && image().deletedTopicIds.has(log.topicId)) await this.removeReplica(log);
     }
-    // The directory of another topic can have this id, if it has a foreign `partition.metadata` (row 98).
+    // The directory of another topic can have this id, if a conversion has believed a foreign file (row 98).
     if ((logs.get(name.topicId, name.partition)?.topic ?? name.topic) !== name.topic) await this.quarantine(name);
   }
 

@@ -1,21 +1,18 @@
-// Row 98: one host has a segment of another partition, and has lost the proof that would expose it.
+// Row 98: one host has a segment of another partition.
 import { DiskError } from '@naru/runtime';
 import { describe, expect, test } from 'vitest';
-import { decodeCheckedJson, encodeCheckedJson } from '../../../services/broker/src/log/files/checked-json.ts';
 import { Operator } from '../coordinators/operator.ts';
 import { replicaBytes } from '../workload.ts';
 
 const [own, other] = ['/data/t-0/', '/data/t-1/'];
 const segment = '00000000000000000000.log';
-const everything = /^\/data\/t-0\/(?!.*topicid)/;
 /** The files that the host loses, and those that it takes from the other partition. */
 const mistakes = {
-  'a segment without its proof': { lost: /t-0\/.*\.proof/, copied: segment },
-  'a segment without epochs': { lost: /t-0\/.*(?:\.proof|epoch)/, copied: segment },
-  'a segment alone': { lost: everything, copied: segment },
-  'a whole directory': { lost: everything, copied: '' },
+  'a segment': { lost: /nothing/, copied: segment },
+  'a segment alone': { lost: /^\/data\/t-0\/./, copied: segment },
+  'a whole directory': { lost: /^\/data\/t-0\/./, copied: '' },
   'a directory without the manifest': { lost: /log-manifest|^\/data\/t-0\/./, copied: '' },
-  'only a lost proof': { lost: /t-0\/.*\.proof/, copied: 'nothing' },
+  'only a lost state': { lost: /t-0\/log-state/, copied: 'nothing' },
 };
 const usual = { ownCount: 3, foreignCount: 6, mistake: 'a segment alone', stop: 'killed', victim: 1 };
 
@@ -53,11 +50,10 @@ async function stopAndDamage(changes: Partial<typeof usual>) {
     expect(new Set((await sim.complete(replicaBytes(cluster, 't', 0))).values()).size).toBe(1);
     expect(cluster.failures).toEqual([]);
   };
-  const filesOf = (id: number) => [...cluster.node(`b${id}`).disk.image().keys()];
-  return { cluster, start, expectOwnRecords, filesOf };
+  return { cluster, start, expectOwnRecords };
 }
 
-describe('row 98: a foreign segment without a proof replaces no records', () => {
+describe('row 98: a foreign segment replaces no records', () => {
   const cases = Object.keys(mistakes).flatMap((mistake) => [
     ...['stopped', 'killed'].flatMap((stop) => [0, 3].map((ownCount) => ({ mistake, stop, ownCount, victim: 1 }))),
     { mistake, foreignCount: 1, victim: 2 },
@@ -92,17 +88,6 @@ describe('row 98: a foreign segment without a proof replaces no records', () => 
   });
 });
 
-describe('row 98: a right segment without its proof', () => {
-  test('delays no election, and gets a final proof from a follower', async () => {
-    const { cluster, start, expectOwnRecords, filesOf } = await stopAndDamage({ mistake: 'only a lost proof' });
-    await start(1, 2);
-    expect(cluster.leaderOf('t', 0)).toBe(2);
-    await expectOwnRecords(2);
-    await cluster.sim.complete(cluster.closeBroker(1));
-    expect(filesOf(1).filter((path) => /stray|t-0\/.*log.*proof/.test(path))).toEqual([expect.stringMatching(/_-1_/)]);
-  });
-});
-
 describe('row 98: an intact log does not yield to the only other member, which has lost its records', () => {
   async function withTwoReplicas(leader: number) {
     const operator = await Operator.start(1, { 'min.insync.replicas': 2 }, 1);
@@ -113,14 +98,14 @@ describe('row 98: an intact log does not yield to the only other member, which h
     const acknowledged: string[] = [];
     const producer = operator.client.producer();
     const send = (value: string) => producer.send({ topic: 't', value }).then(() => void acknowledged.push(value));
-    /** Broker 1 has no space for proofs until the returned function is called. */
+    /** Broker 1 has no space for the state of its log until the returned function is called. */
     const withoutSpace = () => {
       const { disk } = cluster.node('b1').runtime;
       let isFull = true;
-      for (const method of ['open', 'openNow', 'rename'] as const) {
+      for (const method of ['open', 'openNow'] as const) {
         const original = disk[method].bind(disk) as (...args: unknown[]) => never;
         disk[method] = (...args: unknown[]) => {
-          if (isFull && args.some((path) => /t-0\/.*\.proof$/.test(`${path}`)))
+          if (isFull && args.some((path) => /t-0\/log-state$/.test(`${path}`)))
             throw new DiskError('full', own, 'full');
           return original(...args);
         };
@@ -129,12 +114,11 @@ describe('row 98: an intact log does not yield to the only other member, which h
         isFull = false;
       };
     };
-    const expectKept = async (change = (): void => {}) => {
+    const expectKept = async () => {
       const before = [...acknowledged];
       cluster.node('b1').losePower({ unsynced: 'lost' });
       for (const id of [1, 2]) cluster.crashBroker(id);
       cluster.node('b2').disk.restore(olderCopy);
-      change();
       await cluster.sim.runFor(10_000);
       for (const id of [2, 1]) await cluster.restartBroker(id);
       await cluster.sim.complete(send('next'));
@@ -145,7 +129,7 @@ describe('row 98: an intact log does not yield to the only other member, which h
   }
 
   describe.each([1, 2])('with broker %i as the leader', (leader) => {
-    test.each([false, true])('after a full disk has prevented a proof (space returns: %s)', async (spaceReturns) => {
+    test.each([false, true])('after a full disk has refused the description of a batch (space returns: %s)', async (spaceReturns) => {
       const { cluster, acknowledged, send, withoutSpace, expectKept } = await withTwoReplicas(leader);
       const freeSpace = withoutSpace();
       void send('first');
@@ -156,17 +140,6 @@ describe('row 98: an intact log does not yield to the only other member, which h
         expect(acknowledged).toEqual(['first']);
       }
       await expectKept();
-    });
-
-    test('after an earlier release has acknowledged records without a proof', async () => {
-      const { cluster, send, expectKept } = await withTwoReplicas(leader);
-      await cluster.sim.complete(send('first'));
-      await expectKept(() => {
-        const { disk } = cluster.node('b1');
-        for (const path of [...disk.files().keys()]) if (/t-0\/.*\.proof/.test(path)) disk.loseFile(path);
-        const content = decodeCheckedJson(disk.contentOf('/data/log-manifest'), 1);
-        disk.writeAtRest('/data/log-manifest', encodeCheckedJson({ ...content, version: 1, syncsProofs: undefined }));
-      });
     });
   });
 });
