@@ -150,7 +150,7 @@ test('offsets last as long as their topic, until the idle groups exceed a tenth 
   expect([await atDay(371), await stage.reported('idle-groups-removed')]).toEqual([101, []]);
   expect([await atDay(373), shard().committed.has('t14'), shard().committed.has('t15')]).toEqual([85, false, true]);
   expect(await stage.reported('idle-groups-removed')).toContainEqual(
-    expect.stringMatching(/^group g0, idle.* in wide/),
+    expect.stringMatching(/group g0, idle since [^;]* in wide/),
   );
   expect(await atDay(1_000)).toBe(85);
 });

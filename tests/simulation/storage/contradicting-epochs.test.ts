@@ -186,8 +186,8 @@ test.each(['a wrong epoch', 'no state'])('many logs with %s rejoin beside a slow
   await cluster.sim.runFor(1_000);
   await send('d');
   await cluster.sim.runUntil(isWhole, 45_000);
-  const files = cluster.brokerIds.flatMap((id) => [...cluster.node(`b${id}`).disk.files().keys()]);
-  expect(files.filter((path) => /-stray.*\.log$/.test(path))).toHaveLength(partitions.length);
+  for (const path of partitions.map((partition) => segment.replace('t-0', `t-${partition}`)))
+    expect(epochsOf(operator, 3, path)).toEqual(epochsOf(operator, 1, path));
   expect(await operator.read('t', 59)).toEqual(values.slice(0, 4));
 });
 

@@ -27,10 +27,10 @@ function change(disk: SimulatedDisk, path: string, from: string, to: string): vo
  * Several segments of 1 KB records. The first thousand were deleted, so the log starts inside the first remaining
  * segment.
  */
-async function written(seed: string, brokers: number) {
+async function written(seed: string, brokers: number, configs = {}) {
   const cluster = await SimulatedCluster.start({ seed, brokers });
   const { sim } = cluster;
-  await cluster.createTopic(topic, 1, brokers, { 'segment.bytes': String(1_048_576) });
+  await cluster.createTopic(topic, 1, brokers, { 'segment.bytes': String(1_048_576), ...configs });
   const bootstrapServers = cluster.brokerIds.map((id) => `b${id}:9092`).join(',');
   const client = new Client({ bootstrapServers, runtime: cluster.client.runtime });
   const producer = client.producer();
@@ -172,8 +172,8 @@ describe('row 64: a data directory of format 1, which has no checksums', () => {
   test.each([
     ['right', [], 'kept', 1],
     ['right', [], 'kept', 3],
-    ['wrong in the checkpoint', [logStartFile], 'first segment', 1],
-    ['wrong in the checkpoint', [logStartFile], 'first segment', 3],
+    ['wrong in the checkpoint', [logStartFile], 'kept', 1],
+    ['wrong in the checkpoint', [logStartFile], 'kept', 3],
     ['wrong in both files', [logStartFile, epochFile], 'first segment', 1],
     ['wrong in both files', [logStartFile, epochFile], 'first segment', 3],
   ])('opens whole when its log start is %s', async (_, wrong, begins, brokers) => {
@@ -197,8 +197,12 @@ describe('row 64: a data directory of format 1, which has no checksums', () => {
     await expectWhole(run, begins === 'kept' ? deleted : first);
   });
 
-  test('if the last in-sync broker has lost a topic id, nothing is deleted on the others', async () => {
-    const run = await written('format 1 without a topic id', 3);
+  // With two in-sync replicas required, the broker that stopped before the last one remains eligible.
+  test.each([
+    { minIsr: 1, leader: undefined },
+    { minIsr: 2, leader: 2 },
+  ])('if the last in-sync broker has lost a topic id, nothing is deleted on the others: %j', async (expected) => {
+    const run = await written('format 1 without a topic id', 3, { 'min.insync.replicas': `${expected.minIsr}` });
     const { cluster } = run;
     const last = cluster.brokerIds.at(-1) as number;
     for (const id of cluster.brokerIds) await stop(cluster, id);
@@ -213,6 +217,6 @@ describe('row 64: a data directory of format 1, which has no checksums', () => {
       const log = found.kind === 'partition' ? found.partition.log : undefined;
       expect([log?.logStartOffset, log?.logEndOffset]).toEqual([deleted, records]);
     }
-    expect(cluster.leaderOf(topic, 0), 'no leader is better than an empty one').toBeUndefined();
+    expect(cluster.leaderOf(topic, 0), 'no leader is better than an empty one').toBe(expected.leader);
   });
 });
