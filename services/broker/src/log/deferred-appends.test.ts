@@ -195,20 +195,16 @@ describe('if the disk fills after an append was deferred', () => {
     const { world, disk } = await blocked();
     disk.fillUpAfter(10_000);
     await world.complete(world.manager.close(7));
-    expect(world.pathsWith('.journalid')).toEqual([]);
     expect((await world.start()).cleanShutdownEpoch).toBe(7);
   });
 
-  test('a shutdown that cannot close the log keeps the journal for its marker file', async () => {
+  test('a shutdown without any space keeps the written batches', async () => {
     const { world, log, disk } = await started();
     append(log, large());
     append(log, large(), true);
-    const journal = () => world.pathsWith('').filter((path) => path.includes('/journal-'));
-    const before = journal();
     disk.fillUpAfter(0);
     await world.complete(world.manager.close(7));
-    expect(world.pathsWith('.journalid')).toHaveLength(1);
-    expect(journal()).toEqual(before);
+    expect(await world.afterPowerLoss(log)).toMatchObject({ damage: undefined, logEndOffset: 4 });
   });
 
   test('a truncation discards the append', async () => {

@@ -1,14 +1,21 @@
 import { createSimulation } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
 import { LeaderEpochs } from './leader-epochs.ts';
+import { emptyFacts } from './state/facts.ts';
+import { StateFile } from './state/state-file.ts';
 
 async function vector(entries: readonly (readonly [number, number])[]) {
   const simulation = createSimulation({ seed: 'epochs' });
   const { disk } = simulation.addNode('broker').runtime;
   await simulation.complete(disk.makeDirectory('/log'));
-  const { epochs } = await simulation.complete(LeaderEpochs.load(disk, '/log', ['leader-epoch-checkpoint']));
+  const state = StateFile.create(disk, '/log', emptyFacts({ topic: 'topic', partition: 0, topicId: 'id' }, '00'));
+  const epochs = new LeaderEpochs(state);
   for (const [epoch, startOffset] of entries) epochs.learn(epoch, startOffset);
-  return { simulation, disk, epochs };
+  const stored = async () => {
+    await simulation.complete(state.save());
+    return new LeaderEpochs((await simulation.complete(StateFile.read(disk, '/log'))) as StateFile).entries;
+  };
+  return { epochs, stored };
 }
 
 describe('KIP-101, KIP-279 (row 3): the end of an epoch', () => {
@@ -55,29 +62,30 @@ test('both ends are truncated with the log (row 17)', async () => {
   expect([epochs.epochOf(6), epochs.epochOf(7)]).toEqual([-1, 2]);
 });
 
-test("row 62: an assignment is durable when it resolves, in Kafka's text format", async () => {
-  const { simulation, epochs } = await vector([[1, 0]]);
-  await simulation.complete(epochs.assign(4, 12));
-  const [node] = simulation.nodes;
-  node?.losePower({ unsynced: 'lost' });
-  const text = Buffer.from(node?.disk.contentOf('/log/leader-epoch-checkpoint') ?? []).toString();
-  expect(text).toBe('0\n2\n1 0\n4 12\n');
+test('row 62: the state follows each change', async () => {
+  const { epochs, stored } = await vector([
+    [2, 0],
+    [10, 5],
+  ]);
+  const changes = [
+    () => epochs.begin(11, 9),
+    () => epochs.begin(12, 9),
+    () => epochs.truncateFromStart(6),
+    () => epochs.truncateFromEnd(9),
+    () => epochs.clear(),
+  ];
+  for (const change of changes) {
+    const before = await stored();
+    change();
+    expect(await stored()).toEqual(epochs.entries);
+    expect(epochs.entries).not.toEqual(before);
+  }
 });
 
-test('concurrent assignments are all written', async () => {
-  const { simulation, epochs } = await vector([]);
-  await simulation.complete(Promise.all([epochs.assign(1, 0), epochs.assign(2, 3), epochs.assign(3, 8)]));
-  expect(epochs.isDirty).toBe(false);
-  const text = Buffer.from(simulation.nodes[0]?.disk.contentOf('/log/leader-epoch-checkpoint') ?? []).toString();
-  expect(text).toBe('0\n3\n1 0\n2 3\n3 8\n');
+test('a deferred epoch reaches the state with its first batch', async () => {
+  const { epochs, stored } = await vector([[1, 0]]);
+  expect([epochs.defer(2, 5), epochs.defer(3, 5), epochs.latest]).toEqual([true, true, 3]);
+  expect(await stored()).toEqual([{ epoch: 1, startOffset: 0 }]);
+  epochs.beforeAppend();
+  expect((await stored()).at(-1)).toEqual({ epoch: 3, startOffset: 5 });
 });
-
-test.each(['', '0\n1\n', '0\n1\n1 x\n', '1\n1\n1 0\n', '0\n2\n2 0\n1 5\n', '0\n2\n1 5\n2 5\n', '0\n1\n1 0'])(
-  'an invalid file is ignored: %j',
-  async (text) => {
-    const { simulation, disk } = await vector([]);
-    await simulation.complete(disk.replaceFile('/log/leader-epoch-checkpoint', Buffer.from(text)));
-    const loaded = await simulation.complete(LeaderEpochs.load(disk, '/log', ['leader-epoch-checkpoint']));
-    expect([loaded.found, loaded.epochs.entries]).toEqual([false, []]);
-  },
-);

@@ -5,7 +5,7 @@ import type { SegmentList } from './segment/segment-list.ts';
  * The offsets that delimit a log: synced ≤ flushed ≤ written ≤ log end, and log start ≤ written (L3). All parts of a
  * log share one object, which only these classes change:
  *
- * - `PartitionLog` advances `logEndOffset` and `gapsEnd` after an append.
+ * - `PartitionLog` advances `logEndOffset` after an append.
  * - `LogDurability` sets `flushedOffset` and `syncedOffset` after recovery and after a sync.
  * - `JournalLease` advances `flushedOffset` after a sync of the journal.
  * - `LogCleanup` advances `logStartOffset` when it deletes records.
@@ -20,8 +20,6 @@ export class LogBounds {
   flushedOffset = 0;
   /** Everything below this offset is durable in the segments. */
   syncedOffset = 0;
-  /** The end of the last append that had a gap. */
-  gapsEnd = 0;
   /**
    * The number of truncations so far. A read that started before the latest truncation may have returned records that
    * are no longer in the log.

@@ -18,41 +18,36 @@ export class LogDurability {
   }
 
   /**
-   * One round of group commit. Syncs the segments from oldest to newest, then the directory, and then the state if it
-   * has changed, which also advances the recovery point. If the disk has no space for the deferred appends, the round
-   * makes the earlier records durable and then rejects.
+   * One round of group commit. Syncs the segments from oldest to newest, and then the directory. If the state has
+   * changed, the round also advances the recovery point. If the disk has no space for the deferred appends, it makes
+   * the earlier records durable and then rejects.
    */
   async sync(): Promise<void> {
     const { bounds, health, segments, state, aborted, producers } = this.#parts;
     health.assertReadable();
     const target = bounds.logEndOffset;
     const { active } = segments;
-    // Recovery accepts a gap only within the extent of its segment.
-    const hasNewGaps = bounds.gapsEnd > bounds.syncedOffset;
     const isDue = this.isCheckpointDue || state.hasPending || !state.isSynced;
-    const extents = hasNewGaps || (isDue && health.state.kind === 'open') ? this.#newExtents() : undefined;
+    const extents = isDue && health.state.kind === 'open' ? this.#newExtents() : undefined;
     this.isCheckpointDue = false;
     this.#journal.beforeSync();
     let reached: number;
-    let shortage: unknown;
     try {
+      // A power failure between the two syncs would otherwise leave batches that the state does not describe.
+      if (target > bounds.syncedOffset && !state.isSynced) await state.sync();
       reached = Math.min(target, (await segments.sync()) ?? target);
-      if (reached < target) shortage = new DiskError('full', active.path(logSuffix), 'no space for deferred appends');
-      else if (extents !== undefined) this.#noteRecoveryPoint(target, extents);
-      const refusal = this.#tryToWrite();
-      if (hasNewGaps) shortage ??= refusal;
+      if (reached === target && extents !== undefined) this.#noteRecoveryPoint(target, extents);
+      this.#tryToWrite();
       await state.sync();
     } catch (error) {
       throw this.#parts.fail(error);
     }
     assert(reached >= bounds.syncedOffset, 'a sync does not lower the synced offset (L3)');
-    if (!hasNewGaps || shortage === undefined) {
-      bounds.syncedOffset = reached;
-      bounds.flushedTo(reached);
-      this.#journal.synced(active);
-    }
+    bounds.syncedOffset = reached;
+    bounds.flushedTo(reached);
+    this.#journal.synced(active);
     try {
-      if (shortage !== undefined) throw shortage;
+      if (reached < target) throw new DiskError('full', active.path(logSuffix), 'no space for deferred appends');
       await aborted.persist();
       await ignoreFullDisk(producers.persist());
       await ignoreShortage(state.shrink());
@@ -75,13 +70,12 @@ export class LogDurability {
     state.note({ recoveryPoint, segments: Object.fromEntries(segments) });
   }
 
-  /** Returns a shortage. The description of each batch was written before the batch, so most syncs can do without. */
-  #tryToWrite(): unknown {
+  /** The description of each batch was written before the batch, so a sync can do without this record. */
+  #tryToWrite(): void {
     try {
-      return this.#parts.state.write();
+      this.#parts.state.write();
     } catch (error) {
-      if (isDiskShortage(error)) return error;
-      throw error;
+      if (!isDiskShortage(error)) throw error;
     }
   }
 

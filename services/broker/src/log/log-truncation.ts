@@ -84,12 +84,12 @@ export class LogTruncation {
   }
 
   #lowerEnd(offset: number): void {
-    const { bounds, tail, leaderEpochs } = this.#parts;
+    const { bounds, tail, leaderEpochs, state } = this.#parts;
+    if ((state.facts.gapsEnd ?? 0) > offset) state.note({ gapsEnd: offset });
     bounds.truncations++;
     bounds.logEndOffset = offset;
     bounds.flushedOffset = Math.min(bounds.flushedOffset, offset);
     bounds.syncedOffset = Math.min(bounds.syncedOffset, offset);
-    bounds.gapsEnd = Math.min(bounds.gapsEnd, offset);
     tail.truncateTo(offset);
     leaderEpochs.truncateFromEnd(offset);
   }
@@ -112,12 +112,11 @@ export class LogTruncation {
     bounds.logEndOffset = offset;
     bounds.flushedOffset = offset;
     bounds.syncedOffset = offset;
-    bounds.gapsEnd = 0;
     await producers.clear();
     await segments.removeFrom(0);
     leaderEpochs.clear();
     fitState(state, []);
-    await state.save({ startOffset: offset, recoveryPoint: offset });
+    await state.save({ startOffset: offset, recoveryPoint: offset, gapsEnd: null });
     this.#parts.addSegment(offset);
     await segments.sync();
     await this.#parts.health.repaired();

@@ -70,14 +70,22 @@ describe('append', () => {
 });
 
 describe('a new leader epoch', () => {
-  test('is rejected while the disk is full: a leader needs it on disk (rows 62, 74)', async () => {
+  test('is durable or rejected while the disk is full, and leaves the space for a deletion (rows 62, 74)', async () => {
     const world = new LogWorld('epoch without room');
     const log = await world.open();
-    world.node.disk.fillUpAfter(0);
-    await expect(world.complete(log.assignEpoch(0, 0))).rejects.toMatchObject({ name: 'StorageError', code: 'full' });
-    world.node.disk.fillUpAfter(Number.POSITIVE_INFINITY);
     await world.complete(log.assignEpoch(0, 0));
-    expect(log.leaderEpochs.isDirty).toBe(false);
+    log.appendAsLeader(batch(2), 0, 0);
+    await world.complete(log.flush());
+    world.node.disk.fillUpAfter(0);
+    const elect = async (): Promise<void> => {
+      for (let epoch = 1; epoch < 1_000; epoch++) await log.assignEpoch(epoch, 2);
+    };
+    await expect(world.complete(elect())).rejects.toMatchObject({ name: 'StorageError', code: 'full' });
+    await world.complete(log.lifecycle.deleteRecordsBefore(permit, 1));
+    world.node.disk.fillUpAfter(Number.POSITIVE_INFINITY);
+    await world.complete(log.assignEpoch(1_000, 2));
+    world.node.losePower({ unsynced: 'lost' });
+    expect(await world.open()).toMatchObject({ logStartOffset: 1, latestEpoch: 1_000 });
   });
 });
 

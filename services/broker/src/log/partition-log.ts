@@ -27,7 +27,7 @@ import type { Segment } from './segment/segment.ts';
 import { mustRoll, SegmentList } from './segment/segment-list.ts';
 import { SegmentLifecycle } from './segment-lifecycle.ts';
 import { repeatableStepFailed } from './shortage.ts';
-import type { LogFacts } from './state/facts.ts';
+import type { LogChange, LogFacts } from './state/facts.ts';
 import type { StateFile } from './state/state-file.ts';
 import { TimestampSearch } from './timestamp-search.ts';
 import { AbortedTransactions } from './transactions/aborted-transactions.ts';
@@ -476,14 +476,13 @@ export class PartitionLog {
     this.#health.assertWritable();
     const { awaitsCommit, isReplay = false, hasGaps = false } = kind;
     const baseOffset = this.#bounds.logEndOffset;
-    const { sequence } = this.#state;
     const syncsEach = this.config['flush.before.ack'];
     try {
       const config = this.#options.memory?.rollingOf(this.config, this.#segments.count) ?? this.config;
       const spills = this.#aborted.spillFrom(this.#options.memory?.activeAbortsMax);
       if (spills || mustRoll(this.#segments.active, records, nextOffset, config, nowMs))
         this.lifecycle.roll(baseOffset);
-      this.#describe(records);
+      this.#describe(records, hasGaps ? nextOffset : undefined);
       const mayDefer = awaitsCommit && syncsEach && this.#journal.isBypassedBy(records.length);
       this.#segments.active.write(records, mayDefer ? this.#options.deferrals : undefined);
     } catch (error) {
@@ -493,22 +492,24 @@ export class PartitionLog {
     active.addBatches(records);
     assert(active.nextOffset === nextOffset, 'the segment ends where the appended batches end (L1)');
     this.#bounds.logEndOffset = nextOffset;
-    if (hasGaps) this.#bounds.gapsEnd = nextOffset;
     this.#aborted.add(this.producers.appended(records, nowMs, isReplay));
+    // Only an extent exposes a corrupt offset among gaps, and a sync of the log records one.
     this.#journal.appended(records, syncsEach && !hasGaps);
     // A power failure could keep the batches without their description. `onFailure` reports a failure.
-    if (!syncsEach && (hasGaps || sequence !== this.#state.sequence)) this.flush().catch(() => {});
+    if (!syncsEach && !this.#state.isSynced) this.flush().catch(() => {});
   }
 
   /** Writes what the state must say before these batches are in the active segment (R13). Usually that is nothing. */
-  #describe(records: Uint8Array): void {
+  #describe(records: Uint8Array, gapsEnd: number | undefined): void {
     const { isEmpty, baseOffset } = this.#segments.active;
     this.#journal.beforeAppend();
     this.leaderEpochs.beforeAppend();
+    let change: LogChange | undefined = gapsEnd === undefined ? undefined : { gapsEnd };
     if (isEmpty) {
       const firstCrc = readInt32(records, batchLayout.crc) >>> 0;
-      this.#state.write({ segments: { [baseOffset]: { ...this.facts.segments[baseOffset], firstCrc } } });
-    } else this.#state.write();
+      change = { ...change, segments: { [baseOffset]: { ...this.facts.segments[baseOffset], firstCrc } } };
+    }
+    this.#state.write(change);
   }
 
   #fail(cause: unknown): Error {

@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
+import { stateFileName } from './state/state-file.ts';
 import { batch, LogWorld } from './testing/log-world.ts';
 import { permit } from './testing/permit.ts';
 
@@ -35,13 +36,18 @@ describe('on a full disk (row 74)', () => {
     expect([log.logEndOffset, world.failures]).toEqual([5, []]);
   });
 
-  test('a log opens although its leader epochs must be rebuilt', async () => {
-    const { world } = await stage();
+  test('a log opens although its recovery point cannot advance', async () => {
+    const { world, log, makeRoom } = await stage();
+    makeRoom();
+    log.appendAsLeader(batch(1), 0, 1_000);
     world.node.crash();
-    world.node.disk.loseFile(world.path('leader-epoch-checkpoint'));
+    const path = world.path(stateFileName);
+    world.node.disk.truncateFile(path, world.node.disk.contentOf(path).indexOf(0));
     world.node.disk.fillUpAfter(0);
-    const log = await world.open();
-    expect([log.state.kind, log.logEndOffset, log.latestEpoch]).toEqual(['open', 10, 0]);
+    const again = await world.open();
+    expect([again.state.kind, again.flushedOffset, again.isCheckpointed]).toEqual(['open', 11, false]);
+    world.node.losePower({ unsynced: 'lost' });
+    expect(await world.open()).toMatchObject({ damage: undefined, logEndOffset: 11 });
   });
 });
 
@@ -70,19 +76,19 @@ test('a stop completes and keeps the records if the disk fills up at any of its 
   expect(warn).toHaveBeenCalledWith(expect.anything(), expect.stringContaining('too full to record a clean shutdown'));
 });
 
-test('row 56: a disk that fills up at any event of a quarantine causes only errors of storage', async () => {
-  const outcomes = new Set<string>();
-  for (let eventsCount = 0; !outcomes.has('quarantined'); eventsCount++) {
+test('row 56: a quarantine that has begun completes if the disk fills up at any of its events', async () => {
+  for (let eventsCount = 1, isOver = false; !isOver; eventsCount++) {
     const { world, log, makeRoom } = await stage();
     makeRoom();
     const fullAt = world.simulation.eventCount + eventsCount;
-    const outcome = world.manager.quarantine(permit, log.topicId, 0).then(
-      () => 'quarantined',
-      (error) => error.name,
-    );
-    await world.simulation.runUntil(() => world.simulation.eventCount >= fullAt);
+    let isQuarantined = false;
+    const done = world.manager.quarantine(permit, log.topicId, 0).finally(() => {
+      isQuarantined = true;
+    });
+    await world.simulation.runUntil(() => isQuarantined || world.simulation.eventCount >= fullAt);
+    isOver = isQuarantined;
     world.node.disk.fillUpAfter(0);
-    outcomes.add(await world.complete(outcome));
+    await world.complete(done);
+    expect([world.manager.count, world.failures]).toEqual([0, []]);
   }
-  expect([...outcomes]).toEqual(['StorageError', 'quarantined']);
 });

@@ -1,8 +1,7 @@
 import { batchLayout } from '@naru/record';
 import { assert } from '@naru/runtime';
 import { describe, expect, test } from 'vitest';
-import { isEpochMark } from '../log/files/epoch-marks.ts';
-import { pendingEpochFile } from '../log/leader-epochs.ts';
+import { stateFileName } from '../log/state/state-file.ts';
 import { batch, smallConfig } from '../log/testing/log-world.ts';
 import { permit } from '../log/testing/permit.ts';
 import { ReplicaWorld } from './testing/replica-world.ts';
@@ -25,14 +24,16 @@ const bothEpochs = [
 describe('row 62: the epoch of a new leader', () => {
   test('needs no write if the partition is idle', async () => {
     const { world, partition } = await leaderWithRecords();
-    const files = [...world.node.disk.files()];
+    await world.complete(world.manager.checkpoint());
+    const state = world.node.disk.contentOf(world.path(stateFileName));
     for (const epoch of [2, 3]) await world.lead(partition, epoch);
     await world.complete(partition.log.flush());
     expect(partition.log.leaderEpochs.endOffsetFor(3, 2)).toEqual({ epoch: 3, endOffset: 2 });
-    expect([...world.node.disk.files()]).toEqual(files);
 
     await world.complete(partition.log.lifecycle.truncateTo(permit, 2));
-    expect([partition.log.latestEpoch, partition.log.leaderEpochs.isDirty]).toEqual([1, false]);
+    await world.complete(partition.log.flush());
+    expect(partition.log.latestEpoch).toBe(1);
+    expect(world.node.disk.contentOf(world.path(stateFileName))).toEqual(state);
   });
 
   test.each([
@@ -57,16 +58,6 @@ describe('row 62: the epoch of a new leader', () => {
     }
   });
 
-  test('survives with its first batch if release 0.6.0 was killed before the sync', async () => {
-    const { world, partition } = await leaderWithRecords();
-    await world.lead(partition, 2, [1]);
-    partition.append(batch(1), false);
-    world.node.crash();
-    world.node.disk.loseFile(world.path('2_2.epoch.tmp'));
-    world.node.disk.writeAtRest(world.path(pendingEpochFile), new Uint8Array());
-    expect((await world.open()).logEndOffset).toBe(3);
-  });
-
   test.each([false, true])('survives a move to another directory and a kill (flushed: %s)', async (flushes) => {
     for (let step = 0; step < 60; step++) {
       const world = new ReplicaWorld(step);
@@ -82,11 +73,9 @@ describe('row 62: the epoch of a new leader', () => {
       await world.complete(Promise.all([moving, flushes && log.flush()]));
       await world.simulation.runFor(1_000);
       expect(world.manager.mover.counts).toMatchObject({ completed: 1, failed: 0 });
-      const names = await world.complete(world.node.runtime.disk.list(log.directory));
       world.node.crash();
       const moved = await world.open();
       expect([moved.state.kind, moved.logEndOffset, moved.leaderEpochs.entries]).toEqual(['open', 3, bothEpochs]);
-      expect(names.some(isEpochMark)).toBe(!flushes);
     }
   });
 
@@ -98,23 +87,17 @@ describe('row 62: the epoch of a new leader', () => {
     partition.append(batch(1), false);
     await world.simulation.runFor(1_000);
     world.node.losePower({ unsynced: 'lost' });
-    const { leaderEpochs } = await world.open();
-    expect([leaderEpochs.wasVerified, leaderEpochs.entries]).toEqual([true, bothEpochs]);
+    expect((await world.open()).leaderEpochs.entries).toEqual(bothEpochs);
   });
 
-  test('delays the commit of its first batch while the disk is full', async () => {
+  test('needs no space besides that of its first batch', async () => {
     const { world, partition } = await leaderWithRecords();
     await world.lead(partition, 2, [1]);
     const records = batch(1);
     world.node.disk.fillUpAfter(records.length);
     partition.append(records, false);
     await world.simulation.runFor(5_000);
-    expect([partition.log.state.kind, partition.highWatermark]).toEqual(['open', 2]);
-
-    world.node.disk.fillUpAfter(Number.POSITIVE_INFINITY);
-    partition.replica.tick();
-    await world.simulation.runFor(5_000);
-    expect(partition.highWatermark).toBe(3);
+    expect([partition.log.state.kind, partition.highWatermark]).toEqual(['open', 3]);
     world.node.losePower({ unsynced: 'lost' });
     const log = await world.open();
     expect([log.logEndOffset, log.leaderEpochs.entries]).toEqual([3, bothEpochs]);

@@ -12,7 +12,7 @@ import {
   type StoredRecord,
   tableOf,
 } from '../testing/compacted-log.ts';
-import { applyRetention, batch, dataDirectory, LogWorld, readAll } from '../testing/log-world.ts';
+import { applyRetention, batch, LogWorld, readAll } from '../testing/log-world.ts';
 import { permit } from '../testing/permit.ts';
 
 async function openLeader(world: LogWorld): Promise<PartitionLog> {
@@ -63,8 +63,8 @@ describe('L9', () => {
     await cleanAll(world, log);
     expect(log.segmentsCount).toBeLessThan(segmentsBefore / 2);
     expect([log.logStartOffset, log.logEndOffset]).toEqual([0, 201]);
-    const path = `${dataDirectory}/cleaner-offset-checkpoint`;
-    expect(Buffer.from(world.node.disk.contentOf(path)).toString()).toMatch('0\n3\ntopic 0 201\n. 1 ');
+    await world.complete(world.manager.close(1));
+    expect((await world.open()).facts.cleanedTo).toBe(201);
   });
 
   test('row 48: nothing at or above the high watermark is cleaned, nor the active segment', async () => {
@@ -204,7 +204,6 @@ const operation = fc.oneof(
     weight: 1,
     arbitrary: fc.record({ kind: fc.constant('stop' as const), how: fc.constantFrom('clean', 'crash', 'power') }),
   },
-  { weight: 1, arbitrary: fc.record({ kind: fc.constant('lose epochs' as const) }) },
 );
 
 describe('against a naive model', () => {
@@ -236,17 +235,13 @@ describe('against a naive model', () => {
             case 'epoch':
               await world.complete(log.assignEpoch(log.latestEpoch + 1, log.logEndOffset));
               break;
-            case 'lose epochs':
             case 'stop': {
               await world.complete(log.flush());
-              const how = step.kind === 'stop' ? step.how : 'crash';
+              const { how } = step;
               if (how === 'clean') await world.complete(world.manager.close(1));
               if (how === 'power') world.node.losePower();
               else world.node.crash();
-              if (step.kind === 'lose epochs') world.node.disk.truncateFile(world.path('leader-epoch-checkpoint'), 0);
-              world.losesProofs = step.kind === 'lose epochs';
               log = await world.open();
-              await world.complete(log.acceptSegments());
               await world.complete(log.assignEpoch(log.latestEpoch + 1, log.logEndOffset));
               break;
             }
@@ -380,11 +375,10 @@ describe('concurrent operations', () => {
     await fill(world, log, 100, 5);
     await cleanAll(world, log);
     await world.complete(log.lifecycle.truncateTo(permit, 60));
-    const path = `${dataDirectory}/cleaner-offset-checkpoint`;
-    const cleanedTo = (): number =>
-      Number(Buffer.from(world.node.disk.contentOf(path)).toString().split('\n')[2]?.split(' ')[2]);
-    expect(cleanedTo()).toBeLessThanOrEqual(60);
-    expect(cleanedTo()).toBe(log.logEndOffset);
+    world.node.losePower({ unsynced: 'lost' });
+    const { cleanedTo } = (await world.open()).facts;
+    expect(cleanedTo).toBeLessThanOrEqual(60);
+    expect(cleanedTo).toBe(log.logEndOffset);
   });
 
   test('the cleaner does not block the event loop and respects the I/O limit', async () => {

@@ -93,26 +93,13 @@ test('a follower that has missed only replaced records continues', async () => {
 
 test.each([
   ['nothing', []],
-  ['the compaction mark', ['/data/topic-0/compacted']],
-  ['the manifest', ['/data/log-manifest']],
+  ['the manifest', ['/data/log-manifest/format-4']],
 ])('a leader that has lost power and %s still knows of its removals', async (_, paths) => {
   const pair = await Pair.start();
   pair.append('deleted', null);
   await pair.clean();
   pair.leaderWorld.node.losePower({ unsynced: 'lost' });
   for (const path of paths) pair.leaderWorld.node.disk.loseFile(path);
-  pair.leader = await pair.leaderWorld.open();
-  await expect(pair.fetch()).rejects.toMatchObject({ code: 'damaged' });
-});
-
-test('a log that an earlier release has cleaned may have removals up to where it was cleaned', async () => {
-  const pair = await Pair.start();
-  pair.append('deleted', null);
-  await pair.clean();
-  const { node } = pair.leaderWorld;
-  node.crash();
-  node.disk.truncateFile('/data/topic-0/compacted', 0);
-  node.disk.loseFile('/data/log-manifest');
   pair.leader = await pair.leaderWorld.open();
   await expect(pair.fetch()).rejects.toMatchObject({ code: 'damaged' });
 });

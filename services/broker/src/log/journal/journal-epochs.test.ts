@@ -3,6 +3,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { LogManager } from '../log-manager.ts';
 import { assignOffsets } from '../log-validator.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import { stateFileName } from '../state/state-file.ts';
 import { append, commit, JournalWorld } from '../testing/journal-world.ts';
 import { batch } from '../testing/log-world.ts';
 import { permit } from '../testing/permit.ts';
@@ -63,8 +64,6 @@ describe.each(Object.entries(roles))('rows 62, 76: the new epoch of %s', (_, beg
       log = await world.afterPowerLoss(log);
       expect(stateOf(log)).toEqual(expected);
     }
-    await world.complete(world.manager.close(1));
-    expect(world.pathsWith('.epoch.tmp')).toEqual([]);
   });
 
   test.each(Object.entries(sequels))('survives a power failure at any time during %s', async (_, sequel) => {
@@ -98,15 +97,6 @@ describe.each(Object.entries(roles))('rows 62, 76: the new epoch of %s', (_, beg
   });
 });
 
-test('a recovery leaves marked epochs to the next checkpoint, and keeps the recovery point below them', async () => {
-  const { world, log } = await started();
-  await world.complete(follow(log, 2));
-  const recovered = await world.afterPowerLoss(log);
-  expect([recovered.flushedOffset, recovered.recoveryPoint, world.pathsWith('.epoch.tmp').length]).toEqual([2, 0, 1]);
-  await world.complete(world.manager.checkpoint());
-  expect([recovered.recoveryPoint, world.pathsWith('.epoch.tmp')]).toEqual([2, []]);
-});
-
 test('a truncated epoch does not contradict the batches of an earlier epoch that replace it', async () => {
   const { world, log } = await started();
   await world.complete(log.assignEpoch(5, 1));
@@ -116,7 +106,7 @@ test('a truncated epoch does not contradict the batches of an earlier epoch that
   expect(stateOf(await world.afterPowerLoss(log))).toEqual(stateOf(log));
 });
 
-test.each([0, 1, 2])('a marker file does not hide a corrupt epoch in batch %i', async (offset) => {
+test.each([0, 1, 2])('a corrupt epoch in batch %i is found beyond the recovery point', async (offset) => {
   const { world, log } = await started();
   const position = offset * log.sizeBytes + batchLayout.partitionLeaderEpoch + 3;
   await world.complete(follow(log, 2, 2));
@@ -126,26 +116,13 @@ test.each([0, 1, 2])('a marker file does not hide a corrupt epoch in batch %i', 
   expect(recovered.logEndOffset).toBe(offset);
 });
 
-test('a checksum of release 0.6.0 verifies the checkpoint, and gets a name that 0.6.0 distrusts', async () => {
+test('row 56: the journal keeps an epoch whose sync in the state has failed', async () => {
   const { world, log } = await started();
-  const [path = ''] = world.pathsWith('.v2.epochcrc');
-  const recovered = await world.afterPowerLoss(log, () => {
-    world.node.disk.loseFile(path);
-    world.node.disk.writeAtRest(path.replace('.v2', ''), new Uint8Array());
-  });
-  expect(recovered.leaderEpochs.wasVerified).toBe(true);
-  expect(world.pathsWith('.epochcrc')).toEqual([path]);
-});
-
-test('a log fails if its disk is too full for the epoch checkpoint, and the marker files cannot be synced', async () => {
-  const { world, log } = await started();
-  await world.complete(follow(log, log.latestEpoch + 1));
-  world.node.disk.fillUpAfter(0);
-  const { disk } = world.node.runtime;
-  const { replaceFile } = disk;
-  vi.spyOn(disk, 'replaceFile').mockImplementation((...parameters) =>
-    replaceFile.apply(disk, parameters).finally(() => world.node.disk.failSyncs(log.directory)),
-  );
+  await world.complete(follow(log, 2));
+  const expected = stateOf(log);
+  world.node.disk.failSyncs(stateFileName);
   await expect(world.complete(log.flush())).rejects.toMatchObject({ code: 'failed' });
-  expect(log.state.kind).toBe('failed');
+  world.node.crash();
+  await world.start();
+  expect(stateOf(await world.afterPowerLoss(log))).toEqual(expected);
 });

@@ -44,9 +44,15 @@ export class JournalLease {
 
   /** Whether a sync of the journal makes the batches of the log and the records of its state durable. */
   get coversLog(): boolean {
-    const { bounds, segments, state } = this.#parts;
-    if (this.state !== 'active' || this.#startOffset > bounds.flushedOffset) return false;
-    return this.namedSegment === segments.active && (state.isSynced || this.#sequence === state.sequence);
+    const { bounds, segments, health } = this.#parts;
+    if (this.state !== 'active' || health.state.kind === 'failed') return false;
+    return this.#startOffset <= bounds.flushedOffset && this.namedSegment === segments.active && this.coversState;
+  }
+
+  /** Whether the journal has all records of the state that are not synced. */
+  get coversState(): boolean {
+    const { isSynced, sequence } = this.#parts.state;
+    return isSynced || this.#sequence === sequence;
   }
 
   /** Whether a replay could apply the latest record of the state, because it would have all earlier ones. */

@@ -1,5 +1,5 @@
 import { type BatchHeader, batchSizeAt } from '@naru/record';
-import type { Random } from '@naru/runtime';
+import { isDiskError, type Random } from '@naru/runtime';
 import type { GroupCommit } from '../group-commit.ts';
 import type { LogParts } from '../log-parts.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -107,7 +107,8 @@ export class JournalLink {
     const isAnchored = position === 0 || this.#anchor?.truncations === bounds.truncations;
     const isBypassed = this.isBypassedBy(records.length);
     this.#uncommittedBytes += records.length;
-    if (isBypassed || !isAnchored || !willCommit) lease.bypassed();
+    // A replay must not restore a batch without its description.
+    if (isBypassed || !isAnchored || !willCommit || !lease.coversState) lease.bypassed();
     else journal.add(lease, segments.active.baseOffset, position, records, position === 0 ? undefined : this.#anchor);
   }
 
@@ -136,21 +137,26 @@ export class JournalLink {
   /**
    * Makes the log independent of its entries, and then prevents their replay in two ways, so that one outdated file
    * cannot bring them back. `change` becomes durable with the new id. No sync of the log may be in progress. Throws
-   * `DiskError`; after a shortage, `change` has not happened.
+   * `StorageError`, or `DiskError` before `change` has happened.
    */
   async endLease(change: LogChange = {}): Promise<void> {
-    const { segments, state } = this.#parts;
+    const { segments, state, fail } = this.#parts;
     this.#namedSegment = undefined;
     if (this.#held !== undefined) this.#held.lease.state = 'ending';
-    await segments.syncBatches();
-    await state.sync();
+    try {
+      await segments.syncBatches();
+      await state.sync();
+    } catch (error) {
+      // A sync that reports a full disk has failed like any other (row 56).
+      throw isDiskError(error, 'too-many-files') ? error : fail(error);
+    }
     try {
       state.write({ ...change, lease: newLeaseId(this.#options.random) });
     } catch (error) {
       if (this.#held !== undefined) this.#held.lease.state = 'active';
       throw error;
     }
-    await state.sync();
+    await state.sync().catch((error: unknown) => Promise.reject(fail(error)));
     await this.release();
   }
 

@@ -3,6 +3,7 @@ import { describe, expect, test, vi } from 'vitest';
 import type { LogDirectory } from '../log-directory.ts';
 import { LogManager } from '../log-manager.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import { stateFileName } from '../state/state-file.ts';
 import { compactConfig, keyedBatch } from '../testing/compacted-log.ts';
 import { append, commit, JournalWorld } from '../testing/journal-world.ts';
 import { batch, readAll } from '../testing/log-world.ts';
@@ -105,12 +106,24 @@ describe('row 76: a committed record survives a power failure', () => {
     }
   });
 
-  test('with the marker file of the first ABORT', async () => {
+  test('as the first ABORT marker, which stays known', async () => {
     const { world, log } = await started();
     await world.write(log, transactionalBatch({ producerId: 1 }));
     await world.write(log, marker(1, 'abort'));
-    world.node.losePower({ unsynced: 'lost' });
-    expect(world.pathsWith('.firstabort')).toHaveLength(1);
+    const recovered = await expectSurvives(world, log);
+    const firstAbort = log.logEndOffset - 1;
+    expect(recovered.facts.firstAbort).toBe(firstAbort);
+    expect((await expectSurvives(world, recovered)).facts.firstAbort).toBe(firstAbort);
+  });
+
+  test('as the first batch of a log, without a sync of its files', async () => {
+    const { world, disk } = await started();
+    const log = await world.log('new', 'n'.repeat(22));
+    using syncs = vi.spyOn(disk, 'takeSyncFault');
+    await world.complete(log.assignEpoch(1, 0, { mayDefer: true }));
+    await world.write(log);
+    expect(syncs.mock.calls.flat()).toEqual(world.pathsWith('0.journal'));
+    await expectSurvives(world, log);
   });
 
   test('with the removals that the leader has reported', async () => {
@@ -164,7 +177,7 @@ describe('row 76: a committed record survives a power failure', () => {
     world.journalBytes = 0;
     const recovered = await expectSurvives(world, log);
     await world.write(recovered);
-    expect([...world.pathsWith('.journal'), ...world.pathsWith('.journalid')]).toEqual([]);
+    expect(world.pathsWith('.journal')).toEqual([]);
     await expectSurvives(world, recovered);
   });
 
@@ -175,7 +188,7 @@ describe('row 76: a committed record survives a power failure', () => {
     await world.simulation.runUntil(() => world.manager.mover.moves.length === 0);
     expect(log.directory).toBe('/data2/topic-0');
     for (let i = 0; i < 2; i++) await world.write(log);
-    expect(log.isSynced).toBe(false);
+    expect(log.recoveryPoint).toBeLessThan(log.flushedOffset);
     await expectSurvives(world, log);
   });
 
@@ -198,6 +211,33 @@ describe('row 76: a committed record survives a power failure', () => {
   });
 });
 
+test.each([
+  ['through the journal', 50, true],
+  ['with a sync of the segment', 40_000, true],
+  ['with flush.before.ack=false', 50, false],
+])('an ordinary append %s neither writes nor syncs the state', async (_, valueBytes, syncsEach) => {
+  const { world, log, disk } = await started();
+  log.updateConfig({ ...world.config, 'flush.before.ack': syncsEach });
+  const before = disk.contentOf(world.path(stateFileName));
+  using syncs = vi.spyOn(disk, 'takeSyncFault');
+  for (let i = 0; i < 40; i++) await world.write(log, batch(1, { valueBytes }));
+  await world.complete(log.flush());
+  expect(syncs.mock.calls.flat().filter((path) => path.includes('topic-0') && !path.endsWith('.log'))).toEqual([]);
+  expect(disk.contentOf(world.path(stateFileName))).toEqual(before);
+});
+
+test('a power failure that keeps only synced writes leaves no batch without its description', async () => {
+  for (let events = 0, isDone = false; !isDone; events++) {
+    const { world, log } = await started({ journalBytes: 0 });
+    log.lifecycle.roll(log.logEndOffset);
+    append(log);
+    const end = world.simulation.eventCount + events;
+    void log.flush().then(() => (isDone = true));
+    await world.simulation.runUntil(() => isDone || world.simulation.eventCount >= end);
+    expect((await world.afterPowerLoss(log)).damage).toBeUndefined();
+  }
+});
+
 describe('row 56: a failed sync', () => {
   test('of the journal commits nothing and fails the directory', async () => {
     const { world, log, disk } = await started();
@@ -218,15 +258,24 @@ describe('row 56: a failed sync', () => {
   });
 });
 
-describe.each(['.journal', '.journalid'])(
+describe.each(['.journal', stateFileName])(
   'row 77: even with outdated %s files, a replay restores no record',
   (suffix) => {
+    /** An outdated state may make the log damaged, but the segments stay as they are. */
+    async function expectNoneRestored(world: JournalWorld, log: PartitionLog, restore: () => void): Promise<void> {
+      if (suffix !== stateFileName) return void (await expectSurvives(world, log, restore));
+      const contents = () => world.pathsWith('.log').map((path) => Buffer.from(world.node.disk.contentOf(path)));
+      const before = Buffer.concat(contents());
+      await world.afterPowerLoss(log, restore);
+      expect(Buffer.concat(contents()).equals(before)).toBe(true);
+    }
+
     test('that was truncated', async () => {
       const { world, log } = await started();
       for (let i = 0; i < 3; i++) await world.write(log);
       const restore = world.backUp(suffix);
       await world.complete(log.lifecycle.truncateTo(permit, 2));
-      await expectSurvives(world, log, restore);
+      await expectNoneRestored(world, log, restore);
     });
 
     // A checkpoint switches the files. The next run overwrites the start of the first file anyway.
@@ -238,11 +287,9 @@ describe.each(['.journal', '.journalid'])(
       }
       for (let i = 0; i < 3; i++) await world.write(log);
       const restore = world.backUp(suffix);
-      const [mark] = world.pathsWith('.journalid');
       const recovered = await world.afterPowerLoss(log);
-      expect(world.pathsWith('.journalid')).not.toContain(mark);
       await world.complete(recovered.lifecycle.truncateTo(permit, 2));
-      await expectSurvives(world, recovered, restore);
+      await expectNoneRestored(world, recovered, restore);
     });
 
     test('of a log that was emptied', async () => {
@@ -250,7 +297,7 @@ describe.each(['.journal', '.journalid'])(
       await world.write(log);
       const restore = world.backUp(suffix);
       await world.complete(log.lifecycle.truncateFullyAndStartAt(permit, 0));
-      await expectSurvives(world, log, restore);
+      await expectNoneRestored(world, log, restore);
     });
 
     test('that compaction has removed', async () => {
@@ -261,7 +308,7 @@ describe.each(['.journal', '.journalid'])(
       await world.complete(log.flush());
       await world.complete(world.manager.compact());
       expect(log.sizeBytes).toBeLessThan(sizeBytes);
-      await expectSurvives(world, log, restore);
+      await expectNoneRestored(world, log, restore);
     });
 
     test.each(['delete', 'quarantine'] as const)('of the log that had the same name before a %s', async (step) => {
@@ -269,7 +316,7 @@ describe.each(['.journal', '.journalid'])(
       await world.write(log);
       const restore = world.backUp(suffix);
       await world.complete(world.manager[step](permit, log.topicId, 0));
-      await expectSurvives(world, await world.leasedLog(), restore);
+      await expectNoneRestored(world, await world.leasedLog(), restore);
     });
   },
 );

@@ -15,7 +15,10 @@ export async function readDerived(state: StateFile, name: string): Promise<Uint8
 export async function writeDerived(state: StateFile, name: string, content: Uint8Array): Promise<void> {
   const checksum = crc32c(content);
   const valid = state.facts.files[name] ?? [];
-  await state.save(valid.includes(checksum) ? undefined : { files: { [name]: [...valid.slice(0, 1), checksum] } });
+  // After an interrupted replacement, only the file shows which content it has.
+  const current = valid.length > 1 ? await readDerived(state, name) : undefined;
+  const kept = current === undefined ? valid.slice(0, 1) : [crc32c(current)];
+  await state.save(valid.includes(checksum) ? undefined : { files: { [name]: [...kept, checksum] } });
   await state.disk.replaceFile(`${state.directory}/${name}`, content);
   if (valid.length > 0) state.note({ files: { [name]: [checksum] } });
 }

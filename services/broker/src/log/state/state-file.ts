@@ -6,9 +6,11 @@ import { decodeRecords, encodeRecord } from './state-format.ts';
 
 export const stateFileName = 'log-state';
 
-/** The file grows by whole blocks of zeros, ahead of its records, so that a full disk can still record a deletion. */
+/** The file grows by whole blocks of zeros, ahead of its records, so that a full disk can still record changes. */
 const blockBytes = 4_096;
-const headroomBytes = 1_024;
+const headroomBytes = 2_048;
+/** The part of the headroom that is kept for deletions, which free the disk. */
+const deletionBytes = 1_024;
 /** The file is rewritten when it is this much larger than twice its first record. */
 const slackBytes = 6_144;
 
@@ -87,7 +89,8 @@ export class StateFile {
 
   /** Atomically replaces the state of a log that is not open. */
   static replace(disk: Disk, directory: string, facts: LogFacts, sequence: number): Promise<void> {
-    return disk.replaceFile(`${directory}/${stateFileName}`, encodeRecord({ sequence, change: facts }));
+    const record = encodeRecord({ sequence, change: facts });
+    return disk.replaceFile(`${directory}/${stateFileName}`, Buffer.concat([record], paddedBytes(record.length)));
   }
 
   /** The number of the last record that was written. */
@@ -133,8 +136,8 @@ export class StateFile {
   /** Writes the noted changes and this one to the page cache. If it throws, this change has not happened. */
   write(change?: LogChange): void {
     if (change === undefined && this.#pending === undefined) return;
-    const sequence = Math.max(this.#sequence, this.#skippedSequence) + 1;
-    const record = this.#append(sequence, mergeChanges(this.#pending ?? {}, change ?? {}));
+    const keptBytes = change?.startOffset === undefined ? deletionBytes : 0;
+    const record = this.#append(this.#nextSequence, mergeChanges(this.#pending ?? {}, change ?? {}), keptBytes);
     this.#pending = undefined;
     this.onRecord?.(record);
   }
@@ -142,7 +145,11 @@ export class StateFile {
   /** Writes the records from the journal that continue the file. */
   replay(entries: readonly Uint8Array[]): void {
     const records = entries.flatMap((bytes) => decodeRecords(bytes).records).sort((a, b) => a.sequence - b.sequence);
-    for (const { sequence, change } of records) if (sequence === this.#sequence + 1) this.#append(sequence, change);
+    for (const { sequence, change } of records) {
+      if (sequence === this.#sequence + 1) this.#append(sequence, change, 0);
+      // The journal has lost the record before this one. No other record may take its place.
+      else if (sequence > this.#sequence) this.continueAfter(sequence);
+    }
   }
 
   /** Makes the records durable that were written before the call. Needs no disk space. */
@@ -164,7 +171,7 @@ export class StateFile {
     if (size < this.#usedBytes) this.note({});
   }
 
-  /** Replaces a long file with a single record. No `write` with a change may run meanwhile. */
+  /** Replaces a long file with a single record. Writes can continue meanwhile. */
   async shrink(): Promise<void> {
     if (this.#usedBytes > 2 * this.#firstBytes + slackBytes) await this.#syncs?.exclusive(() => this.#shrink());
   }
@@ -179,19 +186,24 @@ export class StateFile {
     return `${this.directory}/${stateFileName}`;
   }
 
+  get #nextSequence(): number {
+    return Math.max(this.#sequence, this.#skippedSequence) + 1;
+  }
+
   #open(): DiskFile {
     if (this.#isClosed) throw new DiskError('closed', this.#path, `${this.#path} is closed`);
     this.#file ??= this.disk.openNow(this.#path, { create: true });
     return this.#file;
   }
 
-  #append(sequence: number, change: LogChange): Uint8Array {
+  #append(sequence: number, change: LogChange, keptBytes: number): Uint8Array {
     const file = this.#open();
-    const isFirst = this.#usedBytes === 0 || file.size < this.#usedBytes;
+    if (file.size < this.#usedBytes) this.#usedBytes = 0;
+    const isFirst = this.#usedBytes === 0;
     const record = encodeRecord({ sequence, change: isFirst ? mergeChanges(this.facts, change) : change });
     if (isFirst && file.size > 0) file.truncate(0);
-    const own = { file, usedBytes: isFirst ? 0 : this.#usedBytes };
-    appendTo(this.#successor === undefined ? [own] : [own, this.#successor], record);
+    const own = { file, usedBytes: this.#usedBytes };
+    appendTo(this.#successor === undefined ? [own] : [own, this.#successor], record, keptBytes);
     if (isFirst) [this.#firstSequence, this.#firstBytes, this.#inherited] = [sequence, record.length, undefined];
     this.#usedBytes = own.usedBytes;
     this.#sequence = sequence;
@@ -218,10 +230,11 @@ export class StateFile {
     await this.disk.remove(path);
     const successor = { file: await this.disk.open(path, { create: true }), usedBytes: 0 };
     try {
+      const sequence = this.#nextSequence;
+      const first = encodeRecord({ sequence, change: this.facts });
+      appendTo([successor], first, headroomBytes);
       // The new number shows the next process that the name of the file may not be durable.
       this.write({});
-      const [sequence, first] = [this.#sequence, encodeRecord({ sequence: this.#sequence, change: this.facts })];
-      appendTo([successor], first);
       this.#successor = successor;
       await successor.file.sync();
       await this.disk.rename(path, this.#path);
@@ -243,14 +256,19 @@ export class StateFile {
   }
 }
 
-function appendTo(targets: readonly OpenFile[], record: Uint8Array): void {
+function paddedBytes(usedBytes: number): number {
+  return Math.ceil((usedBytes + headroomBytes) / blockBytes) * blockBytes;
+}
+
+/** Takes the space in all files first, so that a shortage leaves no trace of the record. `keptBytes` must remain. */
+function appendTo(targets: readonly OpenFile[], record: Uint8Array, keptBytes: number): void {
   for (const { file, usedBytes } of targets) {
-    const needed = usedBytes + record.length;
-    const wanted = Math.ceil((needed + headroomBytes) / blockBytes) * blockBytes;
+    const end = usedBytes + record.length;
     try {
-      if (file.size < needed + headroomBytes) file.writeAt(file.size, new Uint8Array(wanted - file.size));
+      if (file.size < end + headroomBytes) file.append([new Uint8Array(paddedBytes(end) - file.size)]);
     } catch (error) {
       if (!isDiskShortage(error)) throw error;
+      if (file.size < end + keptBytes) file.append([new Uint8Array(end + keptBytes - file.size)]);
     }
   }
   for (const { file, usedBytes } of targets) file.writeAt(usedBytes, record);

@@ -22,6 +22,7 @@ export class JournalWorld extends LogWorld {
   /** Returns a log with one synced batch. The commit of that batch begins the lease. */
   async leasedLog(topic = 'topic', id = topic.padEnd(22, topic)): Promise<PartitionLog> {
     const log = await this.log(topic, id);
+    await this.complete(log.betweenSyncs(async () => {}));
     await this.complete(log.assignEpoch(1, 0));
     await this.write(log);
     return log;

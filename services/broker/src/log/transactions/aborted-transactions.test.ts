@@ -89,7 +89,7 @@ test('a log without aborted transactions has no additional file', async () => {
   await writer.restart('clean');
   expect(writer.log.segmentsCount).toBeGreaterThan(2);
   const names = [...writer.world.node.disk.files().keys()].map((path) => path.slice(path.lastIndexOf('.')));
-  expect(new Set(names)).toEqual(new Set(names.filter((name) => !/txnindex|firstabort/.test(name))));
+  expect(new Set(names)).toEqual(new Set(names.filter((name) => !/txnindex/.test(name))));
 });
 
 describe('a transaction index is made again from the batches', () => {
