@@ -297,7 +297,7 @@ async function dumpLog(suite: JavaSuite): Promise<void> {
       isGood && entries > 0,
       `${entries} entries: ${text.slice(-500)}`,
     );
-    const others = await dump(...filesOf('.snapshot'), ...filesOf('leader-epoch-checkpoint').slice(0, 0));
+    const others = await dump(...filesOf('.snapshot'));
     suite.verdict(
       `broker ${broker}: producer snapshots`,
       others.status === 0 && !/Exception/.test(others.stderr),

@@ -15,7 +15,7 @@ const compacted = {
   'min.cleanable.dirty.ratio': '0',
   'segment.ms': '100',
 };
-const topics = ['reassigned', 'restored', 'no-abort-files', 'no-first-segment'];
+const topics = ['reassigned', 'restored', 'no-abort-files', 'no-first-segment', 'no-state'];
 
 function directoryOf(broker: number, topic: string): string {
   return join(cluster.local.dataDirectory, `broker-${broker}`, 'data', `${topic}-0`);
@@ -101,11 +101,12 @@ test('a replica with lost files, or from before a compaction, serves exactly the
   await stopThirdBroker('SIGTERM');
   rmSync(directoryOf(3, 'restored'), { recursive: true });
   cpSync(cluster.path('copy'), directoryOf(3, 'restored'), { recursive: true });
-  // Without the recovery points, nothing on this disk shows that the copy is old.
-  rmSync(join(directoryOf(3, 'restored'), '..', 'recovery-point-offset-checkpoint'));
+  // Without the manifest, nothing on this disk shows that the copy is old.
+  rmSync(join(directoryOf(3, 'restored'), '..', 'log-manifest'), { recursive: true });
   expect(filesOf(3, 'no-abort-files', /\.txnindex$/).length).toBeGreaterThan(1);
-  for (const file of filesOf(3, 'no-abort-files', /\.(firstabort|txnindex)$/)) rmSync(file);
+  for (const file of filesOf(3, 'no-abort-files', /\.txnindex$/)) rmSync(file);
   for (const file of filesOf(3, 'no-first-segment', /^0{20}\./)) rmSync(file);
+  rmSync(join(directoryOf(3, 'no-state'), 'log-state'));
   await supervisor.restart('broker-3');
 
   for (const topic of topics) {

@@ -53,7 +53,9 @@ beforeAll(async () => {
 
 test('intact replicas match, also when only one of them is compacted and after records were deleted', async () => {
   const admin = cluster.client.admin();
-  await expect.poll(() => existsSync(join(directoryOf(1, 'table'), 'compacted')), patience).toBe(true);
+  await expect
+    .poll(() => readFileSync(join(directoryOf(1, 'table'), 'log-state'), 'utf8'), patience)
+    .toContain('removedBelow');
   const resting = ['2', '3'].map((name) => ({
     resource: { type: 'broker', name } as const,
     set: { 'log.cleaner.backoff.ms': 3_600_000 },

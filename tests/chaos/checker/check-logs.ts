@@ -19,7 +19,7 @@ export interface ReplicaLog {
   readonly broker: string;
   readonly partition: string;
   readonly batches: readonly StoredBatch[];
-  /** From leader-epoch-checkpoint; undefined if the file does not exist. */
+  /** From `log-state`; undefined if the file does not exist. */
   readonly epochs: readonly { readonly epoch: number; readonly startOffset: number }[] | undefined;
   /** Bytes after the last complete batch. */
   readonly trailingBytes: number;

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type BatchView, batchesOf, decodeRecords, validateBatch } from '@naru/record';
+import { decodeRecords as decodeStateRecords } from '../../../services/broker/src/log/state/state-format.ts';
 import { recordKey } from '../workload/history.ts';
 import { decodeValue } from '../workload/value.ts';
 import type { ReplicaLog, StoredBatch } from './check-logs.ts';
@@ -36,7 +37,7 @@ function readReplica(broker: string, partition: string, directory: string): Repl
     }
     trailingBytes += bytes.length - end;
   }
-  return { broker, partition, batches, epochs: readEpochs(join(directory, 'leader-epoch-checkpoint')), trailingBytes };
+  return { broker, partition, batches, epochs: readEpochs(join(directory, 'log-state')), trailingBytes };
 }
 
 /** The batches up to the first invalid length. */
@@ -65,15 +66,12 @@ function recordsIn(bytes: Uint8Array): string[] {
   return [...decodeRecords(bytes)].map(({ value }) => recordKey(decodeValue(value) ?? { producer: -1, sequence: -1 }));
 }
 
-/** Kafka's format: version, number of entries, then one line `epoch startOffset` for each entry. */
+/** Each record of the state changes some epochs. Null removes an epoch. */
 function readEpochs(path: string): ReplicaLog['epochs'] {
   if (!existsSync(path)) return undefined;
-  return readFileSync(path, 'utf8')
-    .split('\n')
-    .slice(2)
-    .filter((line) => /^\d+ \d+$/.test(line))
-    .map((line) => {
-      const [epoch, startOffset] = line.split(' ').map(Number) as [number, number];
-      return { epoch, startOffset };
-    });
+  const changes = decodeStateRecords(readFileSync(path)).records.map(({ change }) => change.epochs);
+  const starts: Record<string, number | null> = Object.assign({}, ...changes);
+  return Object.entries(starts).flatMap(([epoch, startOffset]) =>
+    startOffset === null ? [] : { epoch: Number(epoch), startOffset },
+  );
 }

@@ -203,13 +203,13 @@ export const diskFaults: readonly Fault[] = [
   }),
   damage(
     'checkpoints-of-follower',
-    'bits and digits change in the checkpoints of a follower, and one of them contains wrong log start offsets (rows 62, 64)',
+    'bits and digits change in the checkpoint, the manifest and the log states of a follower (rows 62, 64)',
     follower,
     damageNumbers,
   ),
   damage(
     'checkpoints-of-leader',
-    'the same in the checkpoints of the leader, which becomes leader again (row 64)',
+    'the same in the files of the leader, which becomes leader again (row 64)',
     leader,
     damageNumbers,
   ),
@@ -231,11 +231,11 @@ export function emptied(_: FaultContext, directory: string): string {
 
 /** A flipped bit usually makes a file unreadable, whereas a changed digit does not. */
 function damageNumbers(context: FaultContext, directory: string): string {
-  const paths = filesBelow(join(directory, 'data')).filter((path) => /(?:checkpoint|partition\.metadata)$/.test(path));
+  const paths = filesBelow(join(directory, 'data')).filter((path) => /(?:checkpoint|log-state|format-4)$/.test(path));
   const damaged = paths
     .filter((path) => statSync(path).size > 0)
     .map((path) => (context.dice() < 0.3 ? flip(context, path) : changeDigit(context, path)));
-  return [...damaged, writeWrongLogStarts(context, join(directory, 'data'))].join('; ');
+  return damaged.join('; ');
 }
 
 function changeDigit(context: FaultContext, path: string): string {
@@ -245,15 +245,4 @@ function changeDigit(context: FaultContext, path: string): string {
   const other = (Number(text[at]) + 1 + Math.floor(context.dice() * 9)) % 10;
   writeFileSync(path, `${text.slice(0, at)}${other}${text.slice(at + 1)}`, 'latin1');
   return `${short(path)}: ${text[at]} became ${other} at ${at}`;
-}
-
-/**
- * Logs start at offset 0 in these runs, so the file has no entry to change. This function writes incorrect entries
- * instead.
- */
-function writeWrongLogStarts(context: FaultContext, data: string): string {
-  const logs = readdirSync(data).flatMap((name) => /^([\w.]+)-(\d+)$/.exec(name)?.slice(1).join(' ') ?? []);
-  const lines = logs.map((log) => `${log} ${1 + Math.floor(context.dice() * 1_000)}`);
-  writeFileSync(join(data, 'log-start-offset-checkpoint'), `${['0', lines.length, ...lines].join('\n')}\n`);
-  return `log starts: ${lines.join(', ')}`;
 }
