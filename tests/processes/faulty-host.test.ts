@@ -171,7 +171,7 @@ test.each(['coordinator add', 'an edited list of voters'])(
   },
 );
 
-test.each(['.logstart', '.log'])(
+test.each(['log-state', '.log'])(
   'the file …%s of a deleted topic does not pass for that of its successor',
   async (suffix) => {
     start(all);
@@ -228,32 +228,58 @@ test('two hosts serve without an operator, although only one of them was in sync
   await expectOnEveryLeader(numbers(0, 200));
 });
 
-test.each(['the marker file', 'an unclean election'])(
-  'a single replica continues after its oldest segment with %s',
+test.each(['naru log rebuild', 'an unclean election'])(
+  'a single replica continues after its oldest segment, and without its state, with %s',
   async (cure) => {
+    const resume = async (lostCount: number, printed: string): Promise<void> => {
+      start([1], [1]);
+      await untilPrinted(1, 'run naru log rebuild');
+      await untilPrinted(1, `drops at most ${lostCount} records`);
+      if (cure === 'naru log rebuild') {
+        await stop(1);
+        expect(await naru('log', 'rebuild', join(root, '1/t-0'))).toMatch(printed);
+        start([1], [1]);
+      } else {
+        const flags = ['--bootstrap-server', addressOf(1), '--election-type', 'unclean', '--all-topic-partitions'];
+        expect(await naru('leader-election', ...flags)).toMatch(`drops at most ${lostCount} records`);
+      }
+      await ready();
+      await expectRecords(numbers(low, 3_000));
+      expect(await client.admin().fetchTopicOffsets('t')).toMatchObject([{ low: BigInt(low), high: 3_000n }]);
+      await stop(1);
+    };
     start([1], [1]);
     await create([1]);
     await write(0, 3_000);
     await stop(1);
-    const next = fileOf('.log', 1);
-    const lostCount = Number(next.slice(-24, -4));
+    const low = Number(fileOf('.log', 1).slice(-24, -4));
     for (const suffix of ['.log', '.index', '.timeindex']) rmSync(fileOf(suffix));
-    start([1], [1]);
-    await untilPrinted(1, `${lostCount}.logstart`);
-    await untilPrinted(1, 'drops at most');
-    if (cure === 'the marker file') {
-      await stop(1);
-      writeFileSync(`${next}start`, '');
-      start([1], [1]);
-    } else {
-      const flags = ['--bootstrap-server', addressOf(1), '--election-type', 'unclean', '--all-topic-partitions'];
-      expect(await naru('leader-election', ...flags)).toMatch(`drops at most ${lostCount} records`);
-    }
-    await ready();
-    await expectRecords(numbers(lostCount, 3_000));
-    expect(await client.admin().fetchTopicOffsets('t')).toMatchObject([{ low: BigInt(lostCount), high: 3_000n }]);
+    await resume(low, `That offsets 0 to ${low - 1} were deleted on purpose`);
+    rmSync(fileOf('log-state'));
+    await resume(0, `Records from offset ${low} on can be read`);
   },
 );
+
+test('a single replica returns from its quarantine with naru log rebuild', async () => {
+  start([1], [1]);
+  await create([1]);
+  await write(0, 3_000);
+  await kill([1]);
+  for (const name of ['t-0/log-state', 'log-manifest']) rmSync(join(root, '1', name), { recursive: true });
+  await expect(naru('log', 'rebuild', join(root, '1/t-0'))).rejects.toThrow('did not stop cleanly');
+  start([1], [1]);
+  await untilPrinted(1, 'no intact replica leads');
+  const described = await naru('topics', '--bootstrap-server', addressOf(1), '--describe', '--topic', 't');
+  const stray = join(root, '1', readdirSync(join(root, '1')).find((name) => name.endsWith('-stray')) ?? '');
+  const rebuild = () => naru('log', 'rebuild', stray, `--topic-id=${/TopicId: (\S+)/.exec(described)?.[1]}`);
+  await expect(rebuild()).rejects.toThrow('stop its broker first');
+  await stop(1);
+  expect(await rebuild()).toMatch('offsets 0 to 2999');
+  start([1], [1]);
+  await ready();
+  await write(3_000, 3_001);
+  await expectRecords(numbers(0, 3_001));
+});
 
 test('a partition directory can be moved to a new data directory by hand', async () => {
   const directories = (...names: string[]) => ({ KAFKA_LOG_DIRS: names.map((name) => join(root, name)).join() });

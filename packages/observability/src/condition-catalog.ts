@@ -202,7 +202,8 @@ const catalog = {
     severity: 'warning',
     over: 'all damaged logs were repaired',
     why: 'A damaged log waits for a copy from an intact leader.',
-    remedy: 'Start the nodes that have the other copies. If there is none, see docs/operations/recovery.md.',
+    remedy:
+      'Start the nodes that have the other copies. If there is none, restore the files, run naru log rebuild, or hold an unclean election; see docs/operations/recovery.md.',
     delaysMoves: true,
   },
   'repair-postponed': {

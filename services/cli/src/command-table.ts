@@ -113,6 +113,7 @@ export const commands: CommandTable = {
     summary: 'Print the contents of segment and index files',
     load: () => import('./commands/dump-log.ts'),
   },
+  log: { summary: 'Rebuild the state of a log from its segments', load: () => import('./commands/log.ts') },
   'producer-perf-test': {
     summary: 'Measure producer throughput and latency',
     load: () => import('./commands/producer-perf-test.ts'),

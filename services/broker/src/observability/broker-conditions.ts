@@ -161,7 +161,9 @@ function damagedLogs(hosted: readonly HostedPartition[]): string | undefined {
     return `the log of ${names} is damaged; it will be fetched again once an intact replica is the leader`;
   const losses = shown(leaderless.map(({ identity, lossCount }) => `${lossCount} of ${nameOf(identity)}`));
   const total = leaderless.reduce((sum, { lossCount = 0 }) => sum + lossCount, 0);
-  return `the log of ${names} is damaged, and no intact replica leads: ${leaderless[0]?.damage?.reason}; an unclean election of this broker drops at most ${total} records (${losses})`;
+  const { file, reason, isStateLost } = leaderless[0]?.damage ?? {};
+  const acceptance = isStateLost ? 'accepts any segments in that directory and ' : '';
+  return `the log of ${names} is damaged, and no intact replica leads: ${file}: ${reason}; an unclean election of this broker ${acceptance}drops at most ${total} records (${losses})`;
 }
 
 function withheldRemovals({ withheld }: RemovalGate): string | undefined {
