@@ -17,16 +17,23 @@ export interface RangeSource {
   readonly isWanted: () => boolean;
 }
 
+export interface FetchedRange {
+  /** The offset at which the segment with these batches starts. */
+  readonly firstOffset: number;
+  readonly hasGaps: boolean;
+}
+
 /**
- * Passes the leader's batches of a range to `append`, and retries after transient errors. Returns the base offset of
- * the first batch, or undefined if the leader does not have the range or it is no longer wanted.
+ * Passes the leader's batches of a range to `append`, and retries after transient errors. Returns undefined if the
+ * leader does not have the range or it is no longer wanted.
  */
 export async function fetchRange(
   { peers, timers, leader, isWanted }: RangeSource,
   range: replication.ReadRangeRequest,
   append: (batches: Uint8Array) => Promise<void>,
-): Promise<number | undefined> {
+): Promise<FetchedRange | undefined> {
   let firstOffset: number | undefined;
+  let hasGaps = false;
   for (let { offset } = range, bytes = 0; offset < range.endOffset; ) {
     if (!isWanted()) return undefined;
     const response = await peers
@@ -42,10 +49,11 @@ export async function fetchRange(
     // A log can start inside a batch.
     if (firstOffset === undefined) offset = Math.min(offset, readBatchHeader(records).baseOffset);
     firstOffset ??= offset;
-    const found = validateReplicatedBatches(records, { logEndOffset: offset, latestEpoch: -1, mayHaveGaps: false });
+    const found = validateReplicatedBatches(records, { logEndOffset: offset, latestEpoch: -1, mayHaveGaps: true });
     if (found.kind !== 'valid') return undefined;
     await append(records);
+    hasGaps ||= found.hasGaps;
     offset = found.nextOffset;
   }
-  return firstOffset;
+  return firstOffset === undefined ? undefined : { firstOffset, hasGaps };
 }

@@ -21,8 +21,11 @@ const lastingFields = {
  * in both batches are compared.
  */
 export function differenceOf(a: ReplicaBatch, b: ReplicaBatch, isCompacted: boolean): string | undefined {
+  // A repair ends a segment with such a batch if the leader has removed the original.
+  const isFiller = ({ header }: ReplicaBatch): boolean => header.recordsCount === 0 && header.producerId < 0;
+  const hasFiller = isCompacted && (isFiller(a) || isFiller(b));
   for (const [field, name] of Object.entries(lastingFields) as [keyof typeof lastingFields, string][]) {
-    if (a.header[field] === b.header[field]) continue;
+    if (a.header[field] === b.header[field] || (hasFiller && field !== 'partitionLeaderEpoch')) continue;
     const [first, second] = [a, b].map(({ brokerId, header }) => `replica ${brokerId}'s ${name} ${header[field]}`);
     return `: ${first} doesn't match ${second}${field === 'baseOffset' ? '' : ` at offset ${a.header.baseOffset}`}`;
   }

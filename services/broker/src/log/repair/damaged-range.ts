@@ -1,11 +1,13 @@
 import type { Disk, Random } from '@naru/runtime';
 import { strayPathOf } from '../files/quarantined-segments.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import { producerSnapshotSuffix } from '../producers/producer-state-store.ts';
 import type { RemovalPermit } from '../removal-permit.ts';
 import {
   baseOffsetOf,
   indexSuffix,
   logSuffix,
+  offsetBefore,
   type Segment,
   segmentName,
   timeIndexSuffix,
@@ -40,6 +42,20 @@ export async function damagedRangeOf({ damage, segments, disk }: PartitionLog): 
     damage.offset < (later[0]?.baseOffset ?? Number.POSITIVE_INFINITY);
   if (isGap) return { segment, later, baseOffset: damage.offset, sizeBytes: 0, isFirst: false };
   return { segment, later, baseOffset: segment.baseOffset, sizeBytes, isFirst: index === 0 };
+}
+
+/**
+ * The leader's batches may have records that compaction has removed here. The cleaner must see their keys, and the
+ * snapshots and transaction indexes from the range on may lack their transactions.
+ */
+export function staleFactsOf({ facts, wasCompacted }: PartitionLog, { baseOffset }: DamagedRange): LogChange {
+  if (!wasCompacted) return {};
+  const stale = Object.keys(facts.files).filter(
+    (name) =>
+      (offsetBefore(producerSnapshotSuffix, name) ?? -1) > baseOffset ||
+      (offsetBefore(transactionIndexSuffix, name) ?? -1) >= baseOffset,
+  );
+  return { files: without(stale), cleanedTo: Math.min(facts.cleanedTo ?? 0, baseOffset) };
 }
 
 /** Recovery removes a file with this suffix, so an interrupted repair leaves nothing behind. */

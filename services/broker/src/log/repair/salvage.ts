@@ -90,7 +90,7 @@ export async function surveyLoss(log: PartitionLog, range: DamagedRange, knownEn
 const offsetsPerBatchMax = 0x7fff_ffff;
 
 /** Its timestamp is 0, so that it does not delay the retention of its segment. */
-function emptyBatch(baseOffset: number, count: number, epoch: number): Uint8Array {
+export function emptyBatch(baseOffset: number, count: number, epoch: number): Uint8Array {
   const batch = Buffer.alloc(batchHeaderBytes);
   batch.writeBigInt64BE(BigInt(baseOffset), batchLayout.baseOffset);
   batch.writeInt32BE(batchHeaderBytes - batchLengthPrefixBytes, batchLayout.batchLength);

@@ -5,7 +5,8 @@ export interface DamagedSegment {
   readonly isLast: boolean;
   /** The first segments of the log are missing. */
   readonly isLostStart: boolean;
-  readonly mayHaveGaps: boolean;
+  /** Compaction may have removed a tombstone or a transaction marker in this segment or after it. */
+  readonly hasRemovalsAhead: boolean;
   /** Its batches may belong to another log. */
   readonly isForeign?: boolean;
 }
@@ -49,8 +50,8 @@ export function planRepair({ role, isTorn, isStateLost, isOnlyReplica, segment }
   switch (role) {
     case 'follower':
       if (isTorn) return 'truncate';
-      // The leader's segment may lack a tombstone or a marker whose records this log still has (row 69).
-      if (segment === undefined || segment.mayHaveGaps) return 'replace-log';
+      // Either log may lack a tombstone or a marker whose records the other one still has (row 69).
+      if (segment === undefined || segment.hasRemovalsAhead) return 'replace-log';
       if (!segment.isLast) return 'fetch-segment';
       return segment.isFirst ? 'replace-log' : 'drop-segment';
     case 'compared':

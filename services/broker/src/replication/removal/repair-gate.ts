@@ -7,6 +7,7 @@ import {
   damagedRangeOf,
   emptyRange,
   installReplacement,
+  staleFactsOf,
   writeReplacement,
 } from '../../log/repair/damaged-range.ts';
 import { salvageRange, surveyLoss } from '../../log/repair/salvage.ts';
@@ -14,11 +15,11 @@ import { logSuffix } from '../../log/segment/segment.ts';
 import { headerAt } from '../../log/segment/stored-header.ts';
 import { repeatableStepFailed } from '../../log/shortage.ts';
 import type { LogChange } from '../../log/state/facts.ts';
-import { rebuildState } from '../../log/state/rebuild.ts';
+import { type RebuildRequest, rebuildState, surveySegments } from '../../log/state/rebuild.ts';
 import type { PartitionState } from '../../metadata/partition-state.ts';
 import type { FollowedLeader } from '../core/partition-state-machine.ts';
 import { planRepair, type RepairFacts, type RepairPlan } from '../core/repair-plan.ts';
-import { fetchRange } from '../range-transfer.ts';
+import { type FetchedRange, fetchRange } from '../range-transfer.ts';
 import type { GateContext, GateOptions } from './gate-context.ts';
 
 /** The whole log is verified after each segment, so a log with more damaged segments is cheaper to fetch again. */
@@ -92,6 +93,10 @@ export class RepairGate {
 
   /** The most records that `recover` would drop after an unclean election. Reads the log. Throws `DiskError`. */
   async lossOf(log: PartitionLog): Promise<number> {
+    if (log.damage?.isStateLost) {
+      const { facts, endOffset, flaws } = await surveySegments(this.#options.runtime, rebuildRequestOf(log));
+      return facts.recoveryPoint - Math.max(facts.startOffset, flaws[0]?.offset ?? endOffset);
+    }
     const knownEnd = log.knownEndOffset;
     const first = await damagedRangeOf(log);
     const found = first === undefined ? [] : await surveyLoss(log, first, knownEnd);
@@ -111,7 +116,7 @@ export class RepairGate {
         isFirst: range.isFirst,
         isLast: range.later.every(({ isEmpty }) => isEmpty),
         isLostStart: range.isFirst && range.sizeBytes === 0 && range.later.length > 0,
-        mayHaveGaps: range.segment.mayHaveGaps,
+        hasRemovalsAhead: log.removedBelow > Math.max(range.baseOffset, log.logStartOffset),
         isForeign: log.damage?.isForeign === true,
       },
     });
@@ -120,7 +125,7 @@ export class RepairGate {
   async #drop(log: PartitionLog, range: DamagedRange): Promise<PartitionLog> {
     if (!(await hasRoomFor(this.#options.runtime.disk, log.directory, range.sizeBytes))) await this.#empty(log, range);
     await writeReplacement(log, async () => true);
-    const shortened = await this.#install(log, range, range.baseOffset);
+    const shortened = await this.#install(log, range, range.baseOffset, staleFactsOf(log, range));
     if (shortened.damage?.offset === range.baseOffset) await this.#truncate(shortened);
     return shortened;
   }
@@ -141,16 +146,18 @@ export class RepairGate {
     const { topicId, partition } = log;
     const offset = Math.max(range.baseOffset, log.logStartOffset);
     const request = { topicId, partition, leaderEpoch, offset, endOffset: next.baseOffset, endEpoch };
-    let firstOffset: number | undefined;
+    let fetched: FetchedRange | undefined;
     await writeReplacement(log, async (append) => {
-      firstOffset = await fetchRange({ peers, timers: runtime.timers, leader, isWanted }, request, async (batches) => {
+      fetched = await fetchRange({ peers, timers: runtime.timers, leader, isWanted }, request, async (batches) => {
         if (needsSpace) await this.#empty(log, range);
         needsSpace = false;
         append(batches);
       });
-      return firstOffset !== undefined;
+      return fetched !== undefined;
     });
-    return firstOffset === undefined ? undefined : this.#install(log, range, firstOffset);
+    if (fetched === undefined) return undefined;
+    const gaps = fetched.hasGaps && { removedBelow: log.removedBelow };
+    return this.#install(log, range, fetched.firstOffset, { ...staleFactsOf(log, range), ...gaps });
   }
 
   /** A log whose first segments are lost starts after them. */
@@ -172,11 +179,10 @@ export class RepairGate {
 
   #rebuild(log: PartitionLog): Promise<PartitionLog> {
     const { runtime, logs, logger } = this.#options;
-    const { topic, topicId, partition, knownEndOffset: recoveryPoint } = log;
+    const request = rebuildRequestOf(log);
+    const { topic, partition } = log;
     logger.error({ topic, partition }, 'accepting the segments of a log that has lost its state');
-    return logs.reopen(this.#context.permit, log, async (directory) => {
-      await rebuildState(runtime, { topic, topicId, partition, directory, sequence: 0, recoveryPoint });
-    });
+    return logs.reopen(this.#context.permit, log, () => rebuildState(runtime, request));
   }
 
   #empty(log: PartitionLog, range: DamagedRange): Promise<void> {
@@ -226,6 +232,18 @@ export class RepairGate {
     this.#options.logger.warn({ topic, partition, damage }, 'truncating a damaged log to its intact part');
     await log.lifecycle.truncateTo(this.#context.permit, damage?.offset ?? log.logEndOffset);
   }
+}
+
+function rebuildRequestOf({
+  topic,
+  topicId,
+  partition,
+  directory,
+  knownEndOffset,
+  facts,
+}: PartitionLog): RebuildRequest {
+  const { startOffset } = facts;
+  return { topic, topicId, partition, directory, startOffset, sequence: 0, recoveryPoint: knownEndOffset };
 }
 
 function electionOf({ leaderEpoch, uncleanEpoch, uncomparedEpoch }: PartitionState): RepairFacts['role'] {
