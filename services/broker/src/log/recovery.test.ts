@@ -1,9 +1,10 @@
 import { silentLogger } from '@naru/observability';
-import { batchesOf, validateBatch } from '@naru/record';
+import { batchesOf, setBaseOffset, setPartitionLeaderEpoch, validateBatch } from '@naru/record';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { formatCheckpoint } from './files/checkpoint-file.ts';
 import { UnreadableError } from './log-errors.ts';
+import { LogManager } from './log-manager.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { recoverLog } from './recovery.ts';
 import { StateFile } from './state/state-file.ts';
@@ -246,6 +247,19 @@ describe('the start and the end of a log', () => {
   });
 });
 
+test('a swap that the state does not record is discarded, even if it keeps the size and the last batch', async () => {
+  const { world, log } = await flushedWorld('same size', 10);
+  const before = await readAll(world, log);
+  const path = world.path('00000000000000000000.log');
+  const [cleaned, other] = [Buffer.from(world.node.disk.contentOf(path)), batch(3)];
+  setBaseOffset(other, 0, 3);
+  setPartitionLeaderEpoch(other, 0, 0);
+  cleaned.set(other, other.length);
+  world.node.crash();
+  world.node.disk.writeAtRest(`${path}.swap`, cleaned);
+  expect(await readAll(world, await world.open())).toEqual(before);
+});
+
 describe('files that can be rebuilt', () => {
   test('L8: missing, truncated and invalid indexes are rebuilt from the batches', async () => {
     const { world, log } = await flushedWorld('indexes', 60);
@@ -374,6 +388,7 @@ describe('power loss at every event', () => {
       world.node.losePower();
       const again = await world.open();
       expect(again.logEndOffset, `seed ${stopAt}`).toBeGreaterThanOrEqual(promises.acked);
+      if (again.damage) expect(again.damage, `seed ${stopAt}`).toMatchObject({ beyondRecoveryPoint: true });
       const served = await readAll(world, again);
       expectPrefix(served, Buffer.concat(promises.history), `seed ${stopAt}`);
       outcomes = { ...outcomes, [again.state.kind]: outcomes[again.state.kind as 'open'] + 1 };
@@ -388,6 +403,38 @@ describe('power loss at every event', () => {
     expect(outcomes.open).toBeGreaterThan(200);
     expect(outcomes.damaged).toBeGreaterThan(0);
   }, 60_000);
+
+  test.each(['crash', 'power loss'])(
+    'a %s, and another one during the recovery, lose no durable record, even on a full disk',
+    async (stop) => {
+      for (let seed = 0, isOver = false; !isOver; seed++) {
+        const world = new LogWorld(`twice-${seed}`);
+        const { simulation, node } = world;
+        const stopAfter = async (count: number, work: Promise<unknown>): Promise<boolean> => {
+          let isDone = false;
+          const end = simulation.eventCount + count;
+          void work.then(() => {
+            isDone = true;
+          });
+          await simulation.runUntil(() => isDone || simulation.eventCount >= end);
+          return isDone;
+        };
+        const promises = { acked: 0, history: [] as Uint8Array[] };
+        isOver = await stopAfter(seed, runAllChanges(await world.open(), promises, world));
+        if (stop === 'power loss' && seed % 3 === 0) node.losePower();
+        else node.crash();
+        if (stop === 'crash' && seed % 2 === 0) node.disk.fillUpAfter(0);
+        node.restart();
+        await stopAfter((seed * 7) % 80, LogManager.open(world.managerOptions()));
+        if (stop === 'power loss') node.losePower();
+        else node.crash();
+        const { damage, logEndOffset } = await world.open();
+        expect(logEndOffset, `seed ${seed}`).toBeGreaterThanOrEqual(promises.acked);
+        if (stop === 'crash' || !damage?.beyondRecoveryPoint) expect(damage, `seed ${seed}`).toBeUndefined();
+      }
+    },
+    60_000,
+  );
 });
 
 /** `served` continues `history` from some batch on, with complete batches only, and every CRC is correct (L4). */
