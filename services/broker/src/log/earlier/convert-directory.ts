@@ -1,15 +1,20 @@
 import type { Logger } from '@naru/observability';
 import { readInt32 } from '@naru/record';
-import { type Disk, groupBy, type Random } from '@naru/runtime';
+import { type Disk, groupBy, isDiskError, type Random } from '@naru/runtime';
 import { forEachConcurrently } from '../concurrently.ts';
-import { OffsetCheckpoint, readIfExists } from '../files/checkpoint-file.ts';
+import { type Checkpointed, OffsetCheckpoint, readIfExists } from '../files/checkpoint-file.ts';
 import type { LogManifest } from '../files/log-manifest.ts';
-import { classifyName, makeSubdirectory, type PartitionName } from '../files/partition-directory.ts';
+import { classifyName, incomingMarkFile, makeSubdirectory, type PartitionName } from '../files/partition-directory.ts';
 import { newLeaseId } from '../journal/journal-format.ts';
 import { type ReplayTarget, replayJournal } from '../journal/journal-replay.ts';
+import { StorageError } from '../log-errors.ts';
+import { ignoreFullDisk } from '../shortage.ts';
+import type { LogFacts } from '../state/facts.ts';
 import { StateFile } from '../state/state-file.ts';
-import { type EarlierLog, factsOf } from './convert-log.ts';
+import { factsOf } from './convert-log.ts';
+import type { EarlierLog } from './earlier-log.ts';
 import { type EarlierManifest, earlierManifestNames, readEarlierManifest } from './earlier-manifest.ts';
+import { SpareFiles } from './spare-files.ts';
 
 interface Tools {
   readonly disk: Disk;
@@ -21,6 +26,7 @@ interface Directory {
   readonly path: string;
   readonly manifest: LogManifest;
   readonly cleanShutdown: object | undefined;
+  highWatermarkOf(topic: string, partition: number): number;
 }
 
 const checkpointNames = ['recovery-point', 'log-start', 'cleaner'].map((name) => `${name}-offset-checkpoint`);
@@ -48,33 +54,60 @@ export async function convertDirectory(
   directory: Directory,
   listings: Map<string, string[]>,
 ): Promise<void> {
-  const { disk, logger } = tools;
+  const { disk, random, logger } = tools;
   const { path, manifest } = directory;
   const [manifestName, movedName] = earlierManifestNames;
   const isEarlier = (name: string): boolean => isIdentityFile(name) || markerPattern.test(name);
-  const names = [...listings].flatMap(([name, files]) => (files.some(isEarlier) ? name : []));
+  const earlier = new Map([...listings].filter(([, files]) => files.some(isEarlier)));
   if ((await disk.stat(`${path}/${manifestName}`))?.kind === 'file')
     await disk.rename(`${path}/${manifestName}`, `${path}/${movedName}`);
-  const obsolete = (await disk.list(path)).filter((name) => name === movedName || checkpointNames.includes(name));
-  if (names.length === 0 && obsolete.length === 0) return;
-  await makeSubdirectory(disk, path, manifestName);
+  const names = await disk.list(path);
+  const obsolete = names.filter((name) => name === movedName || checkpointNames.includes(name));
+  if (earlier.size === 0 && obsolete.length === 0) return;
 
-  const logs = await findLogs(tools, directory, new Map(names.map((name) => [name, listings.get(name) ?? []])));
-  if (directory.cleanShutdown === undefined) await replayJournal(tools, path, [...logs.values()].flatMap(targetsOf));
-  await forEachConcurrently(names, async (name) => {
-    const [log, files, own] = [logs.get(name), listings.get(name) ?? [], `${path}/${name}`];
-    if (log !== undefined) await StateFile.replace(disk, own, await factsOf(disk, log), 1);
-    else if (!(await hasOwnState(disk, own, name))) return;
-    // Without the others, these files would start a second conversion if the state were lost.
-    for (const file of files.filter(isIdentityFile)) await disk.remove(`${own}/${file}`);
-    await disk.syncDirectory(own);
-    for (const file of files.filter((each) => markerPattern.test(each))) await disk.remove(`${own}/${file}`);
-    listings.set(name, await disk.list(own));
+  const logs = await findLogs(tools, directory, earlier, names);
+  const spare = new SpareFiles(disk, spareFilesOf(path, names, [...logs.values()]));
+  await spare.cover(() => makeSubdirectory(disk, path, manifestName));
+  const targets = directory.cleanShutdown === undefined ? [...logs.values()].flatMap(targetsOf) : [];
+  await spare.cover(() => replayJournal(tools, path, targets));
+  const postponed: (() => Promise<void>)[] = [];
+  await forEachConcurrently(earlier, async ([name, files]) => {
+    const [log, own] = [logs.get(name), `${path}/${name}`];
+    if (log === undefined && !(await hasOwnState(disk, own, name))) return;
+    const facts = log && (await factsOf(disk, log, newLeaseId(random)));
+    const step = (): Promise<void> => replaceFiles(disk, own, files, facts);
+    await step().catch((error: unknown) => (isDiskError(error, 'full') ? postponed.push(step) : Promise.reject(error)));
   });
+  // One at a time, each log can use the space that the previous one has freed.
+  for (const step of postponed) await spare.cover(step);
+  await forEachConcurrently(earlier, async ([name]) => void listings.set(name, await disk.list(`${path}/${name}`)));
 
-  await manifest.save();
+  // No log depends on the manifest, and its next write has the space of the obsolete files.
+  await ignoreFullDisk(manifest.save());
   for (const name of obsolete) await disk.remove(`${path}/${name}`);
+  await disk.syncDirectory(path);
   if (logs.size > 0) logger.info({ path, logs: logs.size }, 'converted the data directory to format 4');
+}
+
+/** Without `facts`, an earlier start has written the state, whose name may not be durable yet. */
+async function replaceFiles(disk: Disk, directory: string, files: readonly string[], facts?: LogFacts): Promise<void> {
+  await (facts === undefined ? disk.syncDirectory(directory) : StateFile.replace(disk, directory, facts, 1));
+  // Without the others, these files would start a second conversion if the state were lost.
+  for (const file of files.filter(isIdentityFile)) await disk.remove(`${directory}/${file}`);
+  await disk.syncDirectory(directory);
+  for (const file of files.filter((each) => markerPattern.test(each))) await disk.remove(`${directory}/${file}`);
+}
+
+/** Deleted records and copies of topic ids come before the indexes, which cost a scan of their segments. */
+function spareFilesOf(path: string, names: readonly string[], logs: readonly EarlierLog[]): string[][] {
+  const ofLogs = (isSpare: (name: string, log: EarlierLog) => boolean): string[][] =>
+    logs.map((log) => log.files.filter((name) => isSpare(name, log)).map((name) => `${log.directory}/${name}`));
+  return [
+    ...names.filter((name) => classifyName(name).kind === 'deleted').map((name) => [`${path}/${name}`]),
+    ...ofLogs((name) => /\.deleted$|(?<!\.repaired)\.cleaned$/.test(name)),
+    ...ofLogs((name, { files, topicId }) => name === metadataFile && files.includes(`${topicId}.topicid`)),
+    ...ofLogs((name) => /\.(time)?index$/.test(name)),
+  ];
 }
 
 async function hasOwnState(disk: Disk, directory: string, name: string): Promise<boolean> {
@@ -84,18 +117,25 @@ async function hasOwnState(disk: Disk, directory: string, name: string): Promise
 
 /** The logs without a state whose topic id is known. Adds the partitions that had records to the manifest. */
 async function findLogs(
-  { disk, random, logger }: Tools,
-  { path, manifest, cleanShutdown }: Directory,
+  tools: Tools,
+  data: Directory,
   listings: ReadonlyMap<string, readonly string[]>,
+  names: readonly string[],
 ): Promise<Map<string, EarlierLog>> {
+  const [{ disk }, { path, manifest }] = [tools, data];
   const earlier = await readEarlierManifest(disk, path);
   const entries = new Map(earlier?.logs);
-  const read = (name: string): Promise<Map<string, number>> =>
-    new OffsetCheckpoint(disk, `${path}/${name}`, (log) => entries.get(log)?.topicId).readUsable(logger);
-  const [recoveryPoints, logStarts, cleanedTo] = await Promise.all(checkpointNames.map(read));
-  for (const [name, recoveryPoint] of recoveryPoints ?? []) {
+  const [recoveryPoints, logStarts, cleanedTo] = await Promise.all(
+    checkpointNames.map((name) => readCheckpoint(tools, `${path}/${name}`, (log) => entries.get(log)?.topicId)),
+  );
+  // A deletion renames the directory before it changes the checkpoints.
+  const deleted = new Set(
+    names.filter((name) => classifyName(name).kind === 'deleted').map((name) => name.replace(/\.[^.]*$/, '')),
+  );
+  for (const [name, recoveryPoint] of recoveryPoints?.offsets ?? []) {
     const { topicId, sequence } = manifest.entries.get(name) ?? {};
-    if (recoveryPoint > 0 && sequence === undefined) manifest.set(name, { topicId, recoveryPoint });
+    const isExpected = recoveryPoint > 0 && (topicId !== undefined || !deleted.has(name));
+    if (isExpected && sequence === undefined) manifest.set(name, { topicId, recoveryPoint });
   }
   const logs = new Map<string, EarlierLog>();
   await forEachConcurrently(listings, async ([name, files]) => {
@@ -103,28 +143,46 @@ async function findLogs(
     if (!files.some(isIdentityFile) || (await hasOwnState(disk, directory, name))) return;
     const topicId = await topicIdOf(disk, directory, files, entries.get(name)?.topicId);
     if (topicId === undefined) return;
-    const leases = files.flatMap((file) => leasePattern.exec(file)?.[1] ?? []);
+    const { topic, partition } = classifyName(name) as PartitionName;
+    const entry = entries.get(name)?.topicId === topicId ? entries.get(name) : undefined;
     logs.set(name, {
-      ...(classifyName(name) as PartitionName),
-      ...{ topicId, directory, files, leases, lease: leases[0] ?? newLeaseId(random), journalEpochs: [] },
-      entry: entries.get(name)?.topicId === topicId ? entries.get(name) : undefined,
+      ...{ topic, partition, topicId, directory, files, entry, journalEpochs: [] },
       proofs: proofsOf(earlier),
-      recoveryPoint: recoveryPoints?.get(name) ?? 0,
-      checkpointedStart: logStarts?.get(name) ?? 0,
-      cleanedTo: cleanedTo?.get(name) ?? 0,
-      wasCleanShutdown: cleanShutdown !== undefined,
+      recoveryPoint: recoveryPoints && (recoveryPoints.offsets.get(name) ?? 0),
+      checkpointedStart: logStarts?.offsets.get(name) ?? 0,
+      // A value that is too large would remove tombstones before the records that they delete.
+      cleanedTo: (cleanedTo?.checksum === 'right' && cleanedTo.offsets.get(name)) || 0,
+      highWatermark: data.highWatermarkOf(topic, partition),
+      wasCleanShutdown: data.cleanShutdown !== undefined && !files.includes(incomingMarkFile),
     });
   });
-  // An operator's copy of a partition directory has the topic id of the original.
-  for (const copies of groupBy([...logs], ([, log]) => `${log.topicId}:${log.partition}`).values()) {
-    for (const [name, log] of copies) if (copies.length > 1 && log.entry === undefined) logs.delete(name);
+  // An operator's copy of a partition directory has the topic id of the original, which may be converted already.
+  const claims = new Map<string, { readonly topicId?: string }>([...entries, ...logs]);
+  for (const copies of groupBy([...claims], ([name, { topicId }]) => topicId + name.replace(/.*-/, ':')).values()) {
+    for (const [name] of copies) if (copies.length > 1 && logs.get(name)?.entry === undefined) logs.delete(name);
   }
   return logs;
 }
 
+/** Undefined if the file is corrupt. */
+async function readCheckpoint(
+  { disk, logger }: Tools,
+  file: string,
+  topicIdOf: (name: string) => string | undefined,
+): Promise<Checkpointed | undefined> {
+  const found = await new OffsetCheckpoint(disk, file, topicIdOf).read().catch((error: unknown) => {
+    if (!(error instanceof StorageError) || error.code !== 'unreadable') throw error;
+  });
+  const hasValidNames = [...(found?.offsets.keys() ?? [])].every((name) => classifyName(name).kind === 'partition');
+  if (found !== undefined && found.checksum !== 'wrong' && hasValidNames) return found;
+  logger.warn({ file }, 'ignored a corrupt checkpoint file');
+  return undefined;
+}
+
 function proofsOf(manifest: EarlierManifest | undefined): EarlierLog['proofs'] {
   if (manifest === undefined || manifest.hasProofs === false) return 'some';
-  return manifest.hasProofs ? 'all' : 'outdated';
+  if (manifest.hasProofs === undefined) return 'outdated';
+  return manifest.syncsProofs ? 'all' : 'derived';
 }
 
 /** Two copies that agree outweigh the third. Otherwise a file name is the safest, because no bit of it can flip. */
@@ -142,12 +200,16 @@ async function topicIdOf(
 
 /** An entry of four bytes is a leader epoch that starts at the entry's base offset. */
 function targetsOf(log: EarlierLog): ReplayTarget[] {
-  return log.leases.map((lease) => ({
-    directory: log.directory,
+  const { directory, files, recoveryPoint = 0 } = log;
+  const leases = files.flatMap((file) => leasePattern.exec(file)?.[1] ?? []);
+  return leases.map((lease) => ({
+    directory,
     lease,
-    recoveryPoint: log.recoveryPoint,
-    // The replay that follows the conversion finds it again.
-    onOtherHistory: () => {},
+    recoveryPoint,
+    onOtherHistory: (segment) => {
+      const reason = `${segment} has other batches than those that the journal continues`;
+      log.otherHistory = { offset: Number.MAX_SAFE_INTEGER, file: directory, position: 0, reason };
+    },
     onOtherEntry: ({ baseOffset, bytes }) => {
       if (bytes.length === 4) log.journalEpochs.push({ epoch: readInt32(bytes, 0), startOffset: baseOffset });
     },

@@ -18,6 +18,8 @@ export interface EarlierManifest {
   readonly start: number;
   /** True if every derived file has a proof, and undefined if the last release ignored the proofs. */
   readonly hasProofs?: boolean;
+  /** True if no batch was confirmed before the proof of its segment was durable. */
+  readonly syncsProofs?: boolean;
   readonly logs: readonly (readonly [name: string, entry: EarlierEntry])[];
 }
 
