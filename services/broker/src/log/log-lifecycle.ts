@@ -80,7 +80,7 @@ export class LogLifecycle {
     const [found, files, lease] = [await StateFile.read(disk, path), await disk.list(path), newLeaseId(this.#random)];
     const isOwn = found?.facts.topicId === wanted.topicId && found.facts.partition === wanted.partition;
     const state = isOwn ? found : StateFile.create(disk, path, emptyFacts(wanted, lease));
-    noteIfLost(state, dataDirectory.expected.entryFor(wanted), files);
+    await noteIfLost(state, dataDirectory.expected.entryFor(wanted), files);
     // The journal may have revoked the last lease.
     state.note({ lease });
     return this.#open(dataDirectory, state, wanted, files);

@@ -60,7 +60,7 @@ export async function loadLogs(directory: LogDirectory, registry: LogRegistry, o
           (await describesNoSegment(found, files));
         const state = (isForeign && standIn(found.disk, directory, name, options)) || found;
         if (state !== found) await found.close();
-        noteIfLost(state, directory.expected.entryFor(state.facts), files);
+        await noteIfLost(state, directory.expected.entryFor(state.facts), files);
         const wasCleanShutdown = directory.cleanShutdown !== undefined && !directory.incoming.has(name);
         await registry.open(directory, state, options.defaultConfig, { files, wasCleanShutdown });
         states.delete(name);
