@@ -377,8 +377,8 @@ export const checkerMutants: readonly Mutant[] = [
   {
     name: 'keep-stale-indexes-at-the-recovery-point',
     file: 'services/broker/src/log/recovery-survey.ts',
-    line: 'return !this.#options.wasCleanShutdown && next.baseOffset >= this.#options.recoveryPoint;',
-    wrong: 'return !this.#options.wasCleanShutdown && next.baseOffset > this.#options.recoveryPoint;',
+    line: 'if (extent.endOffset > recoveryPoint || (extent.endOffset === recoveryPoint && !wasCleanShutdown)) return false;',
+    wrong: 'if (extent.endOffset > recoveryPoint) return false;',
     guard: 'L8',
     test: 'services/broker/src/log/segment/stale-indexes.test.ts',
   },

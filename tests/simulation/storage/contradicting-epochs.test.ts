@@ -179,7 +179,6 @@ test.each(['a wrong epoch', 'no state'])('many logs with %s rejoin beside a slow
   for (const directory of partitions.map((partition) => `/data/t-${partition}`)) {
     disk.restore(withBit(disk.image(), segment.replace('/data/t-0', directory), 'epoch', 0));
     if (damage === 'no state') disk.loseFile(`${directory}/log-state`);
-    else acceptEpochs(disk, directory);
   }
   cluster.sim.network.setDelay('b3', 'b1', { minMs: 200, meanMs: 300 });
   cluster.restartLater(3);

@@ -108,6 +108,9 @@ describe('a deletion within a segment of an idle partition, on a full disk', () 
     await operator.create('t', [replicas], { 'min.insync.replicas': '1' });
     for (const value of values) await operator.send('t', value);
     const { disk } = cluster.node(`b${brokerId}`);
+    // Earlier deletions have used up the zeros at the end of the state.
+    const state = '/data/t-0/log-state';
+    disk.truncateFile(state, disk.contentOf(state).indexOf(0));
     disk.fillUpAfter(0);
     const countOf = (text: string) =>
       lines.filter((line) => line.includes(`b${brokerId}`) && line.includes(text)).length;
