@@ -4,16 +4,20 @@ import { type Disk, groupBy, isDiskError, type Random } from '@naru/runtime';
 import { forEachConcurrently } from '../concurrently.ts';
 import { type Checkpointed, OffsetCheckpoint, readIfExists } from '../files/checkpoint-file.ts';
 import type { LogManifest } from '../files/log-manifest.ts';
-import { classifyName, incomingMarkFile, makeSubdirectory, type PartitionName } from '../files/partition-directory.ts';
+import { classifyName, incomingMarkFile, type PartitionName } from '../files/partition-directory.ts';
 import { newLeaseId } from '../journal/journal-format.ts';
 import { type ReplayTarget, replayJournal } from '../journal/journal-replay.ts';
 import { StorageError } from '../log-errors.ts';
-import { ignoreFullDisk } from '../shortage.ts';
 import type { LogFacts } from '../state/facts.ts';
 import { StateFile } from '../state/state-file.ts';
 import { factsOf } from './convert-log.ts';
 import type { EarlierLog } from './earlier-log.ts';
-import { type EarlierManifest, earlierManifestNames, readEarlierManifest } from './earlier-manifest.ts';
+import {
+  type EarlierManifest,
+  earlierManifestNames,
+  moveEarlierManifest,
+  readEarlierManifest,
+} from './earlier-manifest.ts';
 import { SpareFiles } from './spare-files.ts';
 
 interface Tools {
@@ -43,9 +47,9 @@ function isIdentityFile(name: string): boolean {
 /**
  * Gives each log of formats 1 to 3 a state, and updates `listings`, which has the files of each partition directory. A
  * crash at any step repeats the remaining ones:
- * 1. The manifest makes way for its directory, which earlier releases refuse.
+ * 1. The manifest is renamed, and that of format 4 is written, which earlier releases refuse.
  * 2. The journal is replayed, and each state is written atomically. The other files of that log are then removed.
- * 3. The new manifest is written, and the checkpoints are removed.
+ * 3. The earlier manifest and the checkpoints are removed.
  *
  * Throws `DiskError`, `StorageError`.
  */
@@ -56,18 +60,16 @@ export async function convertDirectory(
 ): Promise<void> {
   const { disk, random, logger } = tools;
   const { path, manifest } = directory;
-  const [manifestName, movedName] = earlierManifestNames;
   const isEarlier = (name: string): boolean => isIdentityFile(name) || markerPattern.test(name);
   const earlier = new Map([...listings].filter(([, files]) => files.some(isEarlier)));
-  if ((await disk.stat(`${path}/${manifestName}`))?.kind === 'file')
-    await disk.rename(`${path}/${manifestName}`, `${path}/${movedName}`);
+  await moveEarlierManifest(disk, path);
   const names = await disk.list(path);
-  const obsolete = names.filter((name) => name === movedName || checkpointNames.includes(name));
+  const obsolete = names.filter((name) => name === earlierManifestNames[1] || checkpointNames.includes(name));
   if (earlier.size === 0 && obsolete.length === 0) return;
 
   const logs = await findLogs(tools, directory, earlier, names);
   const spare = new SpareFiles(disk, spareFilesOf(path, names, [...logs.values()]));
-  await spare.cover(() => makeSubdirectory(disk, path, manifestName));
+  await spare.cover(() => manifest.save());
   const targets = directory.cleanShutdown === undefined ? [...logs.values()].flatMap(targetsOf) : [];
   await spare.cover(() => replayJournal(tools, path, targets));
   const postponed: (() => Promise<void>)[] = [];
@@ -82,8 +84,6 @@ export async function convertDirectory(
   for (const step of postponed) await spare.cover(step);
   await forEachConcurrently(earlier, async ([name]) => void listings.set(name, await disk.list(`${path}/${name}`)));
 
-  // No log depends on the manifest, and its next write has the space of the obsolete files.
-  await ignoreFullDisk(manifest.save());
   for (const name of obsolete) await disk.remove(`${path}/${name}`);
   await disk.syncDirectory(path);
   if (logs.size > 0) logger.info({ path, logs: logs.size }, 'converted the data directory to format 4');
