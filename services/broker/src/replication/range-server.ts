@@ -8,8 +8,8 @@ import type { Partition } from './partition.ts';
 export const rangeBytesMax = 1_048_576;
 
 /**
- * Serves `ReadRange` on the leader. It serves nothing from an offset after which compaction may have removed a tombstone
- * or a marker, because the caller may still have their records (row 69).
+ * Serves `ReadRange` on the leader. It serves nothing from an offset after which compaction may have removed a
+ * tombstone or a marker, because the caller may still have their records (row 69).
  */
 export async function serveRange(
   partition: Partition | undefined,

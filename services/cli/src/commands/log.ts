@@ -46,7 +46,7 @@ export const command: Command<typeof flags> = {
 function reportOf({ directory, survey }: Extract<RebuildResult, { survey: unknown }>): string[] {
   const { facts, endOffset, recordedStart, hadState, gapsCount, flaws } = survey;
   const { topic, partition, topicId, startOffset, recoveryPoint } = facts;
-  const records = startOffset < endOffset ? `offsets ${startOffset} to ${endOffset - 1}` : `no records`;
+  const records = startOffset < endOffset ? `offsets ${startOffset} to ${endOffset - 1}` : 'no records';
   const counts = `segments: ${Object.keys(facts.segments).length}, leader epochs: ${Object.keys(facts.epochs).length}`;
   const unverified = [
     `That the segments belong to ${topic}-${partition}, and that none is missing at the start or the end.`,

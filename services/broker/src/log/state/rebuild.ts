@@ -88,8 +88,8 @@ export function isComplete({ facts, sequence }: StateFile, listedSequence = 0): 
 }
 
 /**
- * Atomically replaces the state of a closed log. Recovery then finds any flaw again, and rebuilds the other files, which
- * may stem from other segments. Throws `DiskError`.
+ * Atomically replaces the state of a closed log. Recovery then finds any flaw again, and rebuilds the other files,
+ * which may stem from other segments. Throws `DiskError`.
  */
 export async function adoptSegments(disk: Disk, directory: string, { facts, sequence }: Survey): Promise<void> {
   const names = await disk.list(directory);
