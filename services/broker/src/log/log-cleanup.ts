@@ -28,10 +28,12 @@ export class LogCleanup {
 
   /** See `SegmentLifecycle.deleteRecordsBefore`. The files are removed after `delayMs`. */
   async deleteBefore(offset: number, delayMs: number): Promise<void> {
-    const { bounds, health, tail, leaderEpochs, state } = this.#parts;
+    const { bounds, health, tail, leaderEpochs, producers, state } = this.#parts;
     health.assertReadable();
     const target = Math.min(offset, bounds.writtenOffset);
     if (target <= bounds.logStartOffset) return;
+    // Recovery completes a deletion that the state records, so the snapshots come first (row 41).
+    await ignoreFullDisk(producers.persist());
     try {
       state.write({ startOffset: target });
     } catch (error) {

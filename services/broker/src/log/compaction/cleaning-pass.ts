@@ -5,10 +5,10 @@ import type { LogDamage } from '../log-types.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import type { RemovalPermit } from '../removal-permit.ts';
 import { storedBatchBytesMax } from '../segment/batch-scan.ts';
-import { OffsetCheck } from '../segment/offset-check.ts';
 import { ReadBuffer } from '../segment/read-buffer.ts';
 import { logSuffix, type Segment } from '../segment/segment.ts';
 import { CleanedSegment } from '../segment/segment-swap.ts';
+import { SegmentMatch } from '../state/segment-match.ts';
 import { type PlainRules, removesTombstones, withoutRecords } from './batch-filter.ts';
 import type { LogToClean } from './log-to-clean.ts';
 import { MarkerFilter } from './marker-filter.ts';
@@ -213,7 +213,7 @@ export class CleaningPass {
     markers: MarkerFilter,
   ): Promise<boolean> {
     let isChanged = false;
-    const offsets = new OffsetCheck(segment);
+    const offsets = new SegmentMatch(segment);
     for await (const chunk of this.#readBatches(segment, 0)) {
       const entries = chunk.map(({ batch, header, position }) => {
         // A corrupt offset would look valid in the cleaned segment.

@@ -2,6 +2,8 @@ import { batchesOf } from '@naru/record';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import type { PartitionLog } from '../partition-log.ts';
+import { readDerived, writeDerived } from '../state/derived-files.ts';
+import { StateFile } from '../state/state-file.ts';
 import { applyRetention, LogWorld } from '../testing/log-world.ts';
 import { permit } from '../testing/permit.ts';
 import { type ProducerBatchFields, producerBatch, producerBatches } from '../testing/producer-batches.ts';
@@ -140,6 +142,33 @@ test('row 41, KAFKA-7190: retention deletes records, not the state of their prod
   const again = await world.open();
   expect(again.producers.check(producerBatch(of(next - 3, 3)))).toMatchObject({ kind: 'duplicate', baseOffsets: [87] });
   expect(again.producers.check(producerBatch(of(next)))).toEqual({ kind: 'new' });
+});
+
+test('row 41: a kill at any event of a deletion keeps the state of the producers', async () => {
+  for (let events = 0, isOver = false; !isOver; events++) {
+    const { world, log } = await opened('deletion');
+    const next = fill(log, 0, 2);
+    const end = world.simulation.eventCount + events;
+    void log.lifecycle.deleteRecordsBefore(permit, next).then(() => (isOver = true));
+    await world.simulation.runUntil(() => isOver || world.simulation.eventCount >= end);
+    world.node.crash();
+    const { producers } = await world.open();
+    expect(producers.check(producerBatch(of(3, 3))), `event ${events}`).toMatchObject({ kind: 'duplicate' });
+  }
+});
+
+test('a snapshot survives two interrupted replacements', async () => {
+  const { world } = await opened('replacements');
+  const [name, { disk }] = ['any.snapshot', world.node.runtime];
+  const reopen = async () => (await StateFile.read(disk, world.path(''))) as StateFile;
+  const replace = async (): Promise<unknown> => {
+    const state = await reopen();
+    for (const content of ['a', 'b']) await writeDerived(state, name, Buffer.from(content));
+    world.node.disk.failSyncs(name);
+    await expect(writeDerived(await reopen(), name, Buffer.from('c'))).rejects.toMatchObject({ code: 'io' });
+    return readDerived(await reopen(), name);
+  };
+  expect(await world.complete(replace())).toEqual(Buffer.from('b'));
 });
 
 test('producer.id.expiration.ms: inactive producers expire with the retention check', async () => {

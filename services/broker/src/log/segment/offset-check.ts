@@ -1,1 +1,0 @@
-export { SegmentMatch as OffsetCheck } from '../state/segment-match.ts';
