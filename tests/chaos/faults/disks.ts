@@ -231,7 +231,9 @@ export function emptied(_: FaultContext, directory: string): string {
 
 /** A flipped bit usually makes a file unreadable, whereas a changed digit does not. */
 function damageNumbers(context: FaultContext, directory: string): string {
-  const paths = filesBelow(join(directory, 'data')).filter((path) => /(?:checkpoint|log-state|format-4)$/.test(path));
+  const paths = filesBelow(join(directory, 'data')).filter((path) =>
+    /(?:checkpoint|log-state|log-manifest)$/.test(path),
+  );
   const damaged = paths
     .filter((path) => statSync(path).size > 0)
     .map((path) => (context.dice() < 0.3 ? flip(context, path) : changeDigit(context, path)));

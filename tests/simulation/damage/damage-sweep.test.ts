@@ -13,6 +13,6 @@ test('the prepared broker has the files of compaction, transactions, deleted rec
   timeout: 60_000,
 }, async () => {
   const { cases: listed } = await cases.list({ role: 'broker', outage: 'killed' });
-  const expected = ['*.txnindex', '*.snapshot', 'log-state', '/data/log-manifest/format-4', '/data/__consumer_offsets-0'];
+  const expected = ['*.txnindex', '*.snapshot', 'log-state', '/data/log-manifest', '/data/__consumer_offsets-0'];
   expect(listed.map(({ path }) => path)).toEqual(expect.arrayContaining(expected));
 });

@@ -3,7 +3,7 @@ import type { Case } from './cases.ts';
 type Row = readonly [Case['role'], Case['outage'], Case['order'], Case['damage'], path: string, directories?: number];
 
 const mixed = (outage: Case['outage'], steps: string[]): Row => ['broker', outage, 'first', 'mixed', steps.join('+')];
-const manifest = (damage: string): string => `${damage}:/data/log-manifest/format-4`;
+const manifest = (damage: string): string => `${damage}:/data/log-manifest`;
 
 const rows: readonly Row[] = [
   ['broker', 'stopped', 'first', 'deleted', '/data/events-0'],
@@ -29,7 +29,7 @@ const rows: readonly Row[] = [
   ['broker', 'aside', 'first', 'unchecked-epoch', '/data/__consumer_offsets-0/00000000000000000000.log'],
   ['broker', 'killed', 'first', 'foreign', '/data/events-0/00000000000000000000.log'],
   ['broker', 'killed', 'first', 'foreign', '/data/__consumer_offsets-0/00000000000000000000.log'],
-  ['broker', 'stopped', 'first', 'foreign', '/data/log-manifest/format-4', 2],
+  ['broker', 'stopped', 'first', 'foreign', '/data/log-manifest', 2],
   ['broker', 'alone', 'first', 'foreign', '*.log'],
   ['broker', 'lagging', 'last', 'foreign', '/data/events-0/00000000000000000000.log'],
   mixed('killed', ['foreign:/data/recent-0/*.log', 'deleted:/data/*/log-state', manifest('deleted')]),

@@ -99,7 +99,7 @@ export class MixedDamage {
   get #unidentified(): readonly string[] {
     const has = (path: string): boolean => this.#steps.some((step) => step.endsWith(`:${path}`));
     return dataDirectories.filter(
-      (path) => has(`${path}/*.properties`) && (has(`${path}/log-manifest/format-4`) || has(`${path}/*.directoryid`)),
+      (path) => has(`${path}/*.properties`) && (has(`${path}/log-manifest`) || has(`${path}/*.directoryid`)),
     );
   }
 

@@ -89,20 +89,17 @@ describe('row 64: a wrong number in a small file deletes nothing', () => {
     ['0000', 'stop'],
     ['3000', 'kill'],
     ['9000', 'kill'],
-  ])(
-    'log start %s in the state of one broker after a %s, which follows first and leads later',
-    async (wrong, how) => {
-      const run = await written(`log start ${wrong} ${how}`, 3);
-      const { cluster } = run;
-      const id = await preferred(run);
-      await stop(cluster, id, how);
-      await cluster.sim.runUntil(() => cluster.leaderOf(topic, 0) !== undefined);
-      change(cluster.node(`b${id}`).disk, stateFile, '"startOffset":1000', `"startOffset":${wrong}`);
-      await cluster.restartBroker(id);
-      await run.lead(id);
-      await expectWhole(run);
-    },
-  );
+  ])('log start %s in the state of one broker after a %s, which follows first and leads later', async (wrong, how) => {
+    const run = await written(`log start ${wrong} ${how}`, 3);
+    const { cluster } = run;
+    const id = await preferred(run);
+    await stop(cluster, id, how);
+    await cluster.sim.runUntil(() => cluster.leaderOf(topic, 0) !== undefined);
+    change(cluster.node(`b${id}`).disk, stateFile, '"startOffset":1000', `"startOffset":${wrong}`);
+    await cluster.restartBroker(id);
+    await run.lead(id);
+    await expectWhole(run);
+  });
 
   test.each([1, 3])('a wrong log start on all of %i brokers waits for an unclean election', async (brokers) => {
     const run = await written(`all of ${brokers}`, brokers);
@@ -125,11 +122,11 @@ describe('row 64: a wrong number in a small file deletes nothing', () => {
 
   test.each([
     ['/data/replication-offset-checkpoint', 'a wrong digit', lastDigit],
-    ['/data/log-manifest/format-4', 'a wrong digit', lastDigit],
+    ['/data/log-manifest', 'a wrong digit', lastDigit],
     ['/data/.kafka_cleanshutdown', 'a wrong digit', lastDigit],
     ['/data/meta.properties', 'a wrong character', brokenLater],
     ['/data/replication-offset-checkpoint', 'no end', undefined],
-    ['/data/log-manifest/format-4', 'no end', undefined],
+    ['/data/log-manifest', 'no end', undefined],
     ['/data/.kafka_cleanshutdown', 'no end', undefined],
   ])('%s has %s on all brokers after an orderly stop', async (path, _, wrongAt) => {
     const run = await written(`${path} ${wrongAt?.name}`, 3);

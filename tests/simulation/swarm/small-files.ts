@@ -3,7 +3,7 @@ import { pick } from './parameters.ts';
 import type { Scene } from './scene.ts';
 
 /** No record depends on these files. */
-const dispensable = /\/(replication-offset-checkpoint|meta\.properties|\.kafka_cleanshutdown|log-manifest\/format-4)$/;
+const dispensable = /\/(replication-offset-checkpoint|meta\.properties|\.kafka_cleanshutdown|log-manifest)$/;
 
 /**
  * Changes a number or an id in a small file of one broker's data directory, while the broker is running or down (row

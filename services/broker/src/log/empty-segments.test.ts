@@ -114,7 +114,7 @@ test.each<Stop>(['shutdown', 'crash'])(
     const { replace, lose, after } = await withEmptySegment('creation');
     const { damage } = await after(stop, replace);
     expect(damage).toBeDefined();
-    expect((await after(stop, () => lose('log-manifest/format-4'))).damage).toEqual(damage);
+    expect((await after(stop, () => lose('log-manifest'))).damage).toEqual(damage);
     expect((await after('power loss')).damage).toEqual(damage);
   },
 );

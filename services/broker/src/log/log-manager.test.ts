@@ -91,7 +91,7 @@ describe('a data directory', () => {
     await world.open();
     const { directoryId } = world.manager;
     world.node.crash();
-    for (const name of ['log-manifest/format-4', 'meta.properties', `${directoryId}.directoryid`]) {
+    for (const name of ['log-manifest', 'meta.properties', `${directoryId}.directoryid`]) {
       world.node.disk.loseFile(`${dataDirectory}/${name}`);
     }
     const manager = await world.start();

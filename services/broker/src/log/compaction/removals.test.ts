@@ -93,7 +93,7 @@ test('a follower that has missed only replaced records continues', async () => {
 
 test.each([
   ['nothing', []],
-  ['the manifest', ['/data/log-manifest/format-4']],
+  ['the manifest', ['/data/log-manifest']],
 ])('a leader that has lost power and %s still knows of its removals', async (_, paths) => {
   const pair = await Pair.start();
   pair.append('deleted', null);

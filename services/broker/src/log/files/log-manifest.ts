@@ -1,15 +1,12 @@
 import type { Logger } from '@naru/observability';
 import type { Disk } from '@naru/runtime';
-import { readEarlierManifest } from '../earlier/earlier-manifest.ts';
+import { readEarlierManifest, refusalFields } from '../earlier/earlier-manifest.ts';
 import { GroupCommit } from '../group-commit.ts';
 import { decodeCheckedJson, encodeCheckedJson } from './checked-json.ts';
 import { readIfExists } from './checkpoint-file.ts';
 import { type DirectoryIdentity, readIdentity, readIntactIdentity } from './directory-identity.ts';
-import { makeSubdirectory } from './partition-directory.ts';
 
-/** Releases before 0.10.0 expect a file with this name, so they stop before they have changed anything. */
-const manifestDirectoryName = 'log-manifest';
-export const logManifestFile = `${manifestDirectoryName}/format-4`;
+export const logManifestFile = 'log-manifest';
 
 export interface ManifestEntry {
   /** Undefined only for a missing log whose topic id is not known. */
@@ -23,10 +20,11 @@ export interface ManifestEntry {
 }
 
 interface Content {
-  readonly version: 4;
+  readonly version: 1;
+  readonly format: 4;
   readonly owner: DirectoryIdentity;
   readonly start: number;
-  readonly logs: readonly (readonly [name: string, entry: ManifestEntry])[];
+  readonly entries: readonly (readonly [name: string, entry: ManifestEntry])[];
 }
 
 /**
@@ -44,18 +42,19 @@ export class LogManifest {
   #owner: DirectoryIdentity | undefined;
   #isDirty = true;
 
-  private constructor(disk: Disk, directory: string, content: Omit<Content, 'version'> | undefined) {
+  private constructor(disk: Disk, directory: string, content: Omit<Content, 'version' | 'format'> | undefined) {
     this.found = content && { owner: content.owner, start: content.start };
     this.start = (content?.start ?? 0) + 1;
-    this.#entries = new Map(content?.logs);
+    this.#entries = new Map(content?.entries);
     this.#writes = new GroupCommit(() => this.#write(disk, directory));
   }
 
   static async read(disk: Disk, directory: string, logger: Logger): Promise<LogManifest> {
     const file = `${directory}/${logManifestFile}`;
-    const isCurrent = (await disk.stat(`${directory}/${manifestDirectoryName}`))?.kind === 'directory';
-    const bytes = isCurrent ? await readIfExists(disk, file) : undefined;
-    const content = bytes ? decodeCheckedJson<Content>(bytes, 4) : await readEarlierManifest(disk, directory);
+    const bytes = await readIfExists(disk, file);
+    const stored = bytes && decodeCheckedJson<Content>(bytes, 1);
+    const earlier = stored?.format === 4 ? undefined : await readEarlierManifest(disk, directory);
+    const content = earlier === undefined ? stored : { ...earlier, entries: earlier.logs };
     if (bytes !== undefined && content === undefined) logger.warn({ file }, 'log manifest is corrupt; rebuilding it');
     return new LogManifest(disk, directory, content);
   }
@@ -104,9 +103,8 @@ export class LogManifest {
     const owner = this.#owner;
     if (!this.#isDirty || owner === undefined) return;
     this.#isDirty = false;
-    const content: Content = { version: 4, owner, start: this.start, logs: [...this.#entries] };
+    const content: Content = { ...refusalFields, format: 4, owner, start: this.start, entries: [...this.#entries] };
     try {
-      await makeSubdirectory(disk, directory, manifestDirectoryName);
       await disk.replaceFile(`${directory}/${logManifestFile}`, encodeCheckedJson(content));
     } catch (error) {
       this.#isDirty = true;

@@ -6,7 +6,7 @@ import { type RebuildResult, rebuildLogs } from './offline-rebuild.ts';
 
 const directory = `${dataDirectory}/topic-0`;
 const statePath = `${directory}/log-state`;
-const manifestPath = `${dataDirectory}/log-manifest/format-4`;
+const manifestPath = `${dataDirectory}/log-manifest`;
 const otherId = 'BBBBBBBBBBBBBBBBBBBBBB';
 
 /** A stopped broker whose log has 40 batches of two records in several segments, and starts at `startOffset`. */
