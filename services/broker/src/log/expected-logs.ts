@@ -98,7 +98,7 @@ export class ExpectedLogs {
     return ignoreFullDisk(this.confirmRemoval(name));
   }
 
-  /** Called before a log is created, which the entry of its predecessor would make look outdated. Throws `DiskError`. */
+  /** Called before a log is created, which its predecessor's entry would make look outdated. Throws `DiskError`. */
   async confirmRemoval(name: string): Promise<void> {
     if (!this.#removed.has(name)) return;
     await this.#manifest.save();

@@ -181,7 +181,7 @@ export class LogDirectory {
     this.#highWatermarks.set(partitionDirectoryName(topic, partition), source.highWatermarkOf(topic, partition));
   }
 
-  /** Removes the high watermark of a partition. It stays if the file cannot be written, so that the next call tries again. */
+  /** Removes the high watermark of a partition. It stays if the write fails, so that the next call tries again. */
   async forget(topic: string, partition: number): Promise<void> {
     const name = partitionDirectoryName(topic, partition);
     const offset = this.#highWatermarks.get(name);

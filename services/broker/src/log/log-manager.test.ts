@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { formatCheckpoint } from './files/checkpoint-file.ts';
 import { readIdentity } from './files/directory-identity.ts';
 import { batch, dataDirectory, LogWorld, manifestPath, topicId } from './testing/log-world.ts';
 import { permit } from './testing/permit.ts';
@@ -165,6 +166,18 @@ test('row 62, CORDS: high watermarks with an impossible name are ignored, and th
   const manager = await world.start();
   await world.complete(manager.checkpoint());
   expect(world.failures).toEqual([]);
+});
+
+test("checkpoint files have Kafka's text format", async () => {
+  const world = new LogWorld('format');
+  const log = await world.open();
+  await world.complete(log.assignEpoch(0, 0));
+  log.appendAsLeader(batch(6), 0, 0);
+  await world.complete(world.manager.checkpoint());
+  const bytes = world.node.disk.contentOf(`${dataDirectory}/replication-offset-checkpoint`);
+  // The last lines are not for a topic: they have the CRC-32C of the topic id, and that of the preceding entries.
+  expect(Buffer.from(bytes).toString()).toBe('0\n3\ntopic 0 6\n. 1 226754936\n. 0 3754097861\n');
+  expect(Buffer.from(formatCheckpoint([])).toString()).toBe('0\n0\n');
 });
 
 describe('partition directories', () => {

@@ -44,8 +44,8 @@ export class SegmentSurvey {
   }
 
   /**
-   * Only the two ends of a segment are read if it was synced with its indexes. After a crash, a segment that ends at the
-   * recovery point may still have the indexes of an earlier shutdown.
+   * Only the two ends of a segment are read if it was synced with its indexes. After a crash, a segment that ends at
+   * the recovery point may still have the indexes of an earlier shutdown.
    */
   async #isSettled(segment: Segment, next: Segment | undefined): Promise<boolean> {
     const { state, wasCleanShutdown } = this.#options;

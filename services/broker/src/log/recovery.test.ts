@@ -2,13 +2,12 @@ import { silentLogger } from '@naru/observability';
 import { batchesOf, setBaseOffset, setPartitionLeaderEpoch, validateBatch } from '@naru/record';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { formatCheckpoint } from './files/checkpoint-file.ts';
 import { UnreadableError } from './log-errors.ts';
 import { LogManager } from './log-manager.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { recoverLog } from './recovery.ts';
 import { StateFile } from './state/state-file.ts';
-import { batch, dataDirectory, LogWorld, readAll, topicId } from './testing/log-world.ts';
+import { batch, LogWorld, readAll, topicId } from './testing/log-world.ts';
 import { permit } from './testing/permit.ts';
 
 /** A log with `batches` batches of three records each in epoch 0. Its recovery point is 0. */
@@ -639,14 +638,4 @@ test('the recovery point of an earlier partition with the same name does not mak
   world.node.losePower();
   await world.start();
   expect((await world.log('topic', 'CCCCCCCCCCCCCCCCCCCCCC')).state.kind).toBe('open');
-});
-
-test("checkpoint files have Kafka's text format", async () => {
-  const { world } = await flushedWorld('format', 2);
-  await world.complete(world.manager.checkpoint());
-  const text = (path: string) => Buffer.from(world.node.disk.contentOf(path)).toString();
-  // The last lines are not for a topic: they have the CRC-32C of the topic id, and that of the preceding entries.
-  const withChecksum = '0\n3\ntopic 0 6\n. 1 226754936\n. 0 3754097861\n';
-  expect(text(`${dataDirectory}/replication-offset-checkpoint`)).toBe(withChecksum);
-  expect(Buffer.from(formatCheckpoint([])).toString()).toBe('0\n0\n');
 });

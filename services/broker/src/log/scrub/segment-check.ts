@@ -30,7 +30,7 @@ export interface SegmentCheckOptions {
 }
 
 /**
- * Compares a segment file with its log and the log's state, up to the current size of the segment, and returns the first
+ * Compares a segment file with the state of its log, up to the current size of the segment, and returns the first
  * difference. The file is opened by name, because the log's own descriptor would still read a file that was deleted or
  * replaced. The result is invalid if the log changes the segment during the check, which the caller must detect. Throws
  * `DiskError` for errors that are not specific to this file.
