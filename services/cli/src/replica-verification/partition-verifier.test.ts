@@ -1,4 +1,13 @@
-import { BatchBuilder, batchLayout, computeBatchCrc, readBatchHeader, writeInt32, writeInt64 } from '@naru/record';
+import {
+  BatchBuilder,
+  batchHeaderBytes,
+  batchLayout,
+  batchLengthPrefixBytes,
+  computeBatchCrc,
+  readBatchHeader,
+  writeInt32,
+  writeInt64,
+} from '@naru/record';
 import { describe, expect, test } from 'vitest';
 import { PartitionVerifier, type PartitionVerifierOptions } from './partition-verifier.ts';
 
@@ -70,6 +79,14 @@ describe('replicas match', () => {
   test('when compaction has removed other batches and records from each', async () => {
     const first = { batches: [batch(2, ['c'], { span: 2 }), ...whole.slice(3)], isCompacted: true };
     expect(await problemsOf(first, { batches: whole }, { batches: whole.slice(2) })).toEqual([]);
+  });
+
+  test('when a repair has ended a compacted segment with an empty batch', async () => {
+    const filler = batch(5, ['f']).slice(0, batchHeaderBytes);
+    writeInt32(filler, batchLayout.batchLength, batchHeaderBytes - batchLengthPrefixBytes);
+    writeInt32(filler, batchLayout.recordsCount, 0);
+    const repaired = { batches: [filler, ...whole.slice(3)], isCompacted: true };
+    expect(await problemsOf({ batches: whole }, repaired)).toEqual([]);
   });
 });
 

@@ -95,14 +95,17 @@ test.each([
 test('a data directory stands for its logs without a valid state', async () => {
   const { world, disk, stop, rebuild, expectWhole } = await stopped();
   await world.start();
-  const intact = await world.log('intact', otherId);
-  await world.complete(intact.assignEpoch(0, 0));
-  intact.appendAsLeader(batch(1), 0, 0);
+  for (const log of [await world.log('intact', otherId), await world.log('lost', 'D'.repeat(22))]) {
+    await world.complete(log.assignEpoch(0, 0));
+    log.appendAsLeader(batch(1), 0, 0);
+  }
   await world.log('empty', 'C'.repeat(22));
   await stop();
-  for (const topic of ['topic', 'empty']) disk.loseFile(world.path('log-state', topic));
+  for (const topic of ['topic', 'empty', 'lost']) disk.loseFile(world.path('log-state', topic));
+  disk.loseFile(world.path(`${'0'.repeat(20)}.log`, 'lost'));
   expect(await rebuild(dataDirectory)).toMatchObject([
-    { refusal: { message: expect.stringContaining('empty-0 has no records') } },
+    { survey: { facts: { topic: 'empty' }, endOffset: 0 } },
+    { refusal: { message: expect.stringContaining('lost-0 has no records') } },
     { directory },
   ]);
   await expectWhole();

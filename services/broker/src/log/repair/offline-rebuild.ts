@@ -99,12 +99,12 @@ async function rebuildLog(place: Place, given: string, wantedId: string | undefi
   const { disk, path, manifest } = place;
   const name = classifyName(given).kind === 'stray' ? given.slice(0, given.lastIndexOf('.')) : given;
   const [source, directory, kind] = [`${path}/${given}`, `${path}/${name}`, classifyName(name)];
-  // The name of a quarantined directory may have been shortened.
-  if (kind.kind !== 'partition' || (name !== given && given.length === 255))
-    return refuse(`${given} does not name a partition; rename the directory to TOPIC-PARTITION, such as orders-0`);
+  if (name !== given && given.length === 255)
+    refuse(`the name of the partition was shortened in ${given}; rename the directory to TOPIC-PARTITION`);
+  if (kind.kind !== 'partition') return refuse(`${source} is not the directory of a partition, such as orders-0`);
   const files = await disk.list(source);
   if (!baseOffsetsIn(files).some((each) => each > 0) && !(await hasRecords(disk, source)))
-    refuse(`${source} has no records; ${await whereElse(place, name)}`);
+    await assertUnused(place, name);
   if (source !== directory && (await hasRecords(disk, directory)))
     refuse(`${directory} has records, which ${given} would replace; move it out of ${path} if they are not needed`);
 
@@ -158,12 +158,15 @@ async function hasRecords(disk: Disk, directory: string): Promise<boolean> {
   return false;
 }
 
-async function whereElse({ disk, path }: Place, name: string): Promise<string> {
+/** An empty directory may stand in for a lost or quarantined log. */
+async function assertUnused({ disk, path, manifest }: Place, name: string): Promise<void> {
   const strays = (await disk.list(path)).filter(
     (each) => classifyName(each).kind === 'stray' && each.startsWith(`${name}.`),
   );
-  const election = 'an unclean election continues without them';
-  return strays.length === 0 ? election : `specify the directory that has them, such as ${strays.join(' or ')}`;
+  if (strays.length > 0)
+    refuse(`${name} has no records; specify the directory that has them, such as ${strays.join(' or ')}`);
+  if (manifest.entries.get(name)?.recoveryPoint !== 0)
+    refuse(`${name} has no records, and may have lost them; an unclean election continues without them`);
 }
 
 /** The only copy of a segment may still have its temporary name. */
