@@ -76,7 +76,7 @@ test.each(seeds)('L9: a cleaning during a truncation keeps the last committed va
 
 test.each(seeds)('a slow load of an index does not bring back truncated aborts: seed %i', async (seed) => {
   const { world, log } = await generatedLog(seed);
-  const to = log.manifestEntry.firstAbort ?? 0;
+  const to = log.facts.firstAbort ?? 0;
   const { disk } = log;
   const readFile = disk.readFile.bind(disk);
   const slowRead = vi
