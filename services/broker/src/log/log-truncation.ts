@@ -54,8 +54,8 @@ export class LogTruncation {
   }
 
   /**
-   * Removes the deferred appends. No segment file changes and the recovery point is below them, so this needs no disk space,
-   * and a crash at any step leaves what a killed process would have left before.
+   * Removes the deferred appends. No segment file changes and the recovery point is below them, so this needs no disk
+   * space, and a crash at any step leaves what a killed process would have left before.
    */
   async discardDeferred(): Promise<void> {
     const { bounds, segments, producers, aborted } = this.#parts;

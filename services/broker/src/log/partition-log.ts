@@ -413,7 +413,7 @@ export class PartitionLog {
     this.#health.noteDamage(damage);
   }
 
-  /** Like `reportDamage`, but replaces earlier damage in the state, and is durable when it resolves. Throws `DiskError`. */
+  /** Like `reportDamage`, but replaces earlier damage in the state. Durable when it resolves. Throws `DiskError`. */
   async condemn(damage: LogDamage): Promise<void> {
     this.#health.noteDamage(damage);
     if (!this.facts.damage?.isStateLost) await this.#state.save({ damage });
