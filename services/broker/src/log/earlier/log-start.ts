@@ -1,7 +1,8 @@
 import type { Disk } from '@naru/runtime';
-import { baseOffsetsIn, logSuffix, offsetBefore, segmentName } from '../segment/segment.ts';
+import { baseOffsetsIn, logSuffix, segmentName } from '../segment/segment.ts';
 import { swapSuffix } from '../segment/segment-swap.ts';
 import type { EarlierLog } from './earlier-log.ts';
+import { unconvertedLogStart } from './unconverted.ts';
 
 /**
  * The log start offset of formats 1 to 3. A deletion left it in the name of a `.logstart` file, in the checkpoint of the
@@ -10,7 +11,7 @@ import type { EarlierLog } from './earlier-log.ts';
  */
 export async function logStartOf(disk: Disk, log: EarlierLog, firstEpochStart: number | undefined): Promise<number> {
   const { directory, files, checkpointedStart } = log;
-  const marked = Math.max(0, ...files.flatMap((name) => offsetBefore('.logstart', name) ?? []));
+  const marked = unconvertedLogStart(files);
   const [first, next = Number.POSITIVE_INFINITY] = baseOffsetsIn(files.map((name) => name.replace(swapSuffix, '')));
   // Without an epoch checkpoint, nothing contradicts the marker file of a log that has batches.
   const hasBatches = async (): Promise<boolean> =>

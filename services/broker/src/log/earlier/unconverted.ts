@@ -1,16 +1,14 @@
 import type { Disk } from '@naru/runtime';
-import { earlierManifestNames } from './earlier-manifest.ts';
-import { logStartOf } from './log-start.ts';
+import { offsetBefore } from '../segment/segment.ts';
+import { readEarlierManifest } from './earlier-manifest.ts';
 
 /** Whether the conversion of a data directory has not begun, or was interrupted. Throws `DiskError`. */
 export async function isUnconverted(disk: Disk, path: string): Promise<boolean> {
-  for (const name of [...earlierManifestNames, 'recovery-point-offset-checkpoint']) {
-    if ((await disk.stat(`${path}/${name}`))?.kind === 'file') return true;
-  }
-  return false;
+  if ((await disk.stat(`${path}/recovery-point-offset-checkpoint`)) !== undefined) return true;
+  return (await readEarlierManifest(disk, path)) !== undefined;
 }
 
-/** The log start offset in a directory that was quarantined before its conversion. */
+/** The log start offset in the marker files. A directory that was quarantined before its conversion has no other. */
 export function unconvertedLogStart(files: readonly string[]): number {
-  return files.some((name) => name.endsWith('.logstart')) ? logStartOf({ files, checkpointedStart: 0 }, undefined) : 0;
+  return Math.max(0, ...files.flatMap((name) => offsetBefore('.logstart', name) ?? []));
 }
