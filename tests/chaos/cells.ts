@@ -52,7 +52,12 @@ const faultsOf: Readonly<Record<Exclude<WorkloadName, 'steady'>, readonly string
   control: ['power-loss-total', 'playbook-power-cut-all', 'xfs-playbook-power-cut-all'],
   large: ['kill-leader', 'kill-all-brokers', 'cut-leader', 'stall-all', 'power-loss-all-brokers', 'full-disk-leader'],
   bulky: ['power-loss-total', 'playbook-power-cut-all', 'xfs-playbook-power-cut-all', 'playbook-full-power-cut'],
-  wide: ['playbook-power-cut-all', 'xfs-playbook-power-cut-all'],
+  wide: [
+    'playbook-power-cut-all',
+    'xfs-playbook-power-cut-all',
+    'playbook-conversion-power-cut',
+    'xfs-playbook-conversion-power-cut',
+  ],
   packed: ['kill-leader', 'cut-flapping', 'power-loss-everything'],
   cached: ['kill-leader', 'kill-everything', 'bounce-leader', 'pause-leader', 'cut-leader', 'rolling-restart'],
   plain: ['kill-leader', 'pause-everything', 'cut-flapping', 'kill-any'],

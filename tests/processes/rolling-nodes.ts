@@ -53,16 +53,21 @@ export class RollingNodes {
     command = launcher('naru'),
   ): Promise<void> {
     const name = `${kind}-${id}`;
-    const previous = this.#nodes.get(name);
-    if (previous !== undefined) {
-      await untilOk(previous, 'v1/can-restart');
-      await (signal === 'SIGTERM' ? previous.process.stop() : previous.process.kill());
-    }
+    await this.stopSafely(kind, id, signal);
     const process = new NodeProcess(this.folder, name, { command: [command, kind], settings });
     const node = { process, httpPort: Number(settings['metrics.port']) };
     this.#nodes.set(name, node);
     await process.start();
     await untilOk(node, 'readyz');
+  }
+
+  /** Stops a node once the cluster can tolerate that. Returns false if it was not running. */
+  async stopSafely(kind: NodeKind, id: number, signal: 'SIGTERM' | 'SIGKILL'): Promise<boolean> {
+    const node = this.#nodes.get(`${kind}-${id}`);
+    if (node === undefined) return false;
+    await untilOk(node, 'v1/can-restart');
+    await (signal === 'SIGTERM' ? this.stop(kind, id) : this.kill(kind, id));
+    return true;
   }
 
   /** Kills a node without checking whether the cluster can tolerate that. */

@@ -1,10 +1,12 @@
+import { hash } from 'node:crypto';
+import { cpSync, globSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { createClientRuntime } from '@naru/runtime/node';
 import { SeededRandom } from '@naru/runtime/simulated';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkOutRelease, isInHistory } from '../compatibility/release-code.ts';
-import { isBefore, type Release, releases } from '../compatibility/releases.ts';
+import { base, isBefore, type Release, releases } from '../compatibility/releases.ts';
 import type { Settings } from '../harness/node-process.ts';
 import { freePortOffset } from '../harness/ports.ts';
 import { run } from '../harness/processes.ts';
@@ -25,7 +27,7 @@ beforeEach(async () => {
 });
 afterEach(() => nodes.close());
 
-const port = (base: number, id: number): number => base + 10 * (id - 1) + offset;
+const port = (first: number, id: number): number => first + 10 * (id - 1) + offset;
 const coordinator = (id: number): Settings => ({
   'node.id': id,
   'data.dir': `${nodes.folder}/coordinator-${id}`,
@@ -36,7 +38,7 @@ const coordinator = (id: number): Settings => ({
 });
 const broker = (id: number): Settings => ({
   'broker.id': id,
-  'log.dirs': `${nodes.folder}/broker-${id}`,
+  'log.dirs': `${nodes.folder}/broker-${id}/data`,
   listeners: `PLAINTEXT://localhost:${port(9092, id)}`,
   'coordinator.connect': ids.map((each) => `localhost:${port(2181, each)}`).join(','),
   'metrics.port': port(9404, id),
@@ -101,17 +103,22 @@ async function startSchedules(client: Client): Promise<() => Promise<void>> {
 }
 
 test.skipIf(!hasReleases).each(upgraded)(
-  'a cluster of release $version is upgraded under load, and one node is downgraded again',
+  'a cluster of release $version is upgraded under load, and downgraded by emptying one broker at a time',
   async (release) => {
     const earlier = commandOf(release);
     // Otherwise six nodes would each build the bundle of the release.
     await run(earlier, ['--version'], { timeoutMs: 120_000 });
     // The default of the minimum changes during the upgrade from this release.
     const minInSync = release.version === '0.9.1' ? {} : { 'min.insync.replicas': 2 };
+    const empty = (id: number) => rmSync(`${broker(id)['log.dirs']}`, { recursive: true });
     const restartHost = (id: number, signal: 'SIGTERM' | 'SIGKILL', command?: string) =>
       Promise.all([
         nodes.restart('coordinator', id, coordinator(id), signal, command),
-        nodes.restart('broker', id, { ...broker(id), ...minInSync }, signal, command),
+        (async () => {
+          // An earlier release refuses the converted directory, and fetches all records from the other brokers.
+          if (command === earlier && (await nodes.stopSafely('broker', id, signal))) empty(id);
+          await nodes.restart('broker', id, { ...broker(id), ...minInSync }, signal, command);
+        })(),
       ]);
     await Promise.all(ids.map((id) => restartHost(id, 'SIGTERM', earlier)));
     await using client = new Client({ bootstrapServers: ids.map((id) => `localhost:${port(9092, id)}`).join(',') });
@@ -143,6 +150,8 @@ test.skipIf(!hasReleases).each(upgraded)(
       [2, 'SIGKILL'],
       [3, 'SIGTERM'],
       [1, 'SIGTERM', earlier],
+      [2, 'SIGKILL', earlier],
+      [3, 'SIGTERM', earlier],
       [1, 'SIGKILL'],
     ] as const;
     for (const [id, signal, command] of steps) {
@@ -162,16 +171,25 @@ test.skipIf(!hasReleases).each(upgraded)(
     await expectOrder(acknowledged);
     await expectSchedules();
   },
-  400_000,
+  600_000,
 );
 
 test.skipIf(!hasReleases)(
-  'earlier releases refuse a data directory whose journal a crash has left',
+  'earlier releases refuse a data directory from the start of its conversion on, and leave it as it is',
   async () => {
     const members = `1@localhost:${port(2888, 1)}:${port(2181, 1)}`;
     const settings = { ...broker(1), 'coordinator.connect': `localhost:${port(2181, 1)}`, 'min.insync.replicas': 1 };
-    await nodes.restart('coordinator', 1, { ...coordinator(1), members });
-    await nodes.restart('broker', 1, settings);
+    const data = `${broker(1)['log.dirs']}`;
+    const expectRefusal = async (release: Release): Promise<void> => {
+      const before = filesIn(data);
+      const started = nodes.restart('broker', 1, settings, 'SIGKILL', commandOf(release));
+      const outcome = await started.then(() => 'it has started', String);
+      expect(outcome, release.version).toContain('this data directory has format 4');
+      await nodes.kill('broker', 1);
+      expect(filesIn(data), release.version).toEqual(before);
+    };
+    await nodes.restart('coordinator', 1, { ...coordinator(1), members }, 'SIGTERM', commandOf(base));
+    await nodes.restart('broker', 1, settings, 'SIGTERM', commandOf(base));
     await using client = new Client({ bootstrapServers: `localhost:${port(9092, 1)}` });
     await client
       .admin()
@@ -180,14 +198,31 @@ test.skipIf(!hasReleases)(
     const producer = client.producer();
     for (const value of 'abc') await producer.send({ topic: 't', value });
     await nodes.kill('broker', 1);
-    for (const release of Object.values(releases).filter(({ dataFormat }) => dataFormat < 3)) {
-      const started = nodes.restart('broker', 1, settings, 'SIGKILL', commandOf(release));
-      const outcome = await started.then(() => 'it has started', String);
-      expect(outcome, release.version).toContain('journal-format-03/partition.metadata');
-      await nodes.kill('broker', 1);
-    }
+    cpSync(data, `${data}.copy`, { recursive: true, filter: (path) => !path.endsWith('.lock') });
+    await nodes.restart('broker', 1, settings);
+    await nodes.kill('broker', 1);
+    await expectRefusal(base);
     await nodes.restart('broker', 1, settings);
     expect((await producer.send({ topic: 't', value: 'd' })).offset).toBe(3n);
+    await nodes.stop('broker', 1);
+    for (const release of upgraded) await expectRefusal(release);
+    await nodes.restart('broker', 1, settings);
+    expect((await producer.send({ topic: 't', value: 'e' })).offset).toBe(4n);
+    await nodes.kill('broker', 1);
+    // The first step of the conversion has replaced the manifest.
+    cpSync(`${data}.copy/log-manifest`, `${data}.copy/log-manifest.earlier`);
+    cpSync(`${data}/log-manifest`, `${data}.copy/log-manifest`);
+    rmSync(data, { recursive: true });
+    renameSync(`${data}.copy`, data);
+    await expectRefusal(base);
   },
-  200_000,
+  300_000,
 );
+
+/** The checksums of all files except for the lock and the node's own log. */
+function filesIn(cwd: string): Record<string, string> {
+  const names = globSync(['**', '.kafka_cleanshutdown'], { cwd, exclude: ['node.*'] }).filter((name) =>
+    statSync(join(cwd, name)).isFile(),
+  );
+  return Object.fromEntries(names.map((name) => [name, hash('sha256', readFileSync(join(cwd, name)))]));
+}

@@ -2,12 +2,14 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { MembershipChangeKind } from '@naru/coordinator-client';
+import { checkOutRelease } from '../../compatibility/release-code.ts';
+import type { Release } from '../../compatibility/releases.ts';
 import { Agent } from '../../harness/faults/agent.ts';
 import { ClusterView } from '../../harness/faults/cluster-view.ts';
 import { delay } from '../../harness/faults/monotonic.ts';
 import { type ChaosNetwork, client, type Endpoint, observer } from '../../harness/faults/network.ts';
 import { NodeProcess, writeProperties } from '../../harness/node-process.ts';
-import { launcher, Program } from '../../harness/processes.ts';
+import { launcher, Program, run } from '../../harness/processes.ts';
 import { waitUntil } from '../../harness/wait.ts';
 import type { ProxiedPort } from '../network/proxies.ts';
 import { hostOf, type Layout, nodesOf, playbookLayout } from './layouts.ts';
@@ -155,8 +157,14 @@ export class ChaosCluster {
     throw new Error(`${name} ${argv.join(' ')}: ${program.stderr || program.exitReason}`);
   }
 
-  async start(): Promise<void> {
-    await Promise.all(this.nodes.map((node) => node.start()));
+  /** With a release, only this start of the nodes uses its code. */
+  async start(release?: Release): Promise<void> {
+    const command = release && join(checkOutRelease(release), 'bin/naru');
+    // Otherwise each node would build the bundle of the release.
+    if (command !== undefined) await run(command, ['--version'], { timeoutMs: 120_000 });
+    await Promise.all(
+      this.nodes.map((node) => node.start(command === undefined ? undefined : this.#lineOf(node, command))),
+    );
     await this.#observer.request({ command: 'watch', coordinators: this.coordinatorAddresses });
   }
 
@@ -237,6 +245,18 @@ export class ChaosCluster {
     // `env` keeps the preloaded shim out of the commands that precede it.
     const env = ['env', ...Object.entries(environmentOf(name)).map(([key, value]) => `${key}=${value}`)];
     return [...this.network.commandPrefix(name), ...limit, ...env];
+  }
+
+  #lineOf({ name, directory }: NodeProcess, command: string): readonly string[] {
+    const kind = this.#options.layout?.isCombined ? 'server' : (name.split('-')[0] as string);
+    return [
+      ...this.commandPrefixOf(name),
+      command,
+      kind,
+      '--supervised',
+      '--config',
+      join(directory, `${name}.properties`),
+    ];
   }
 
   #makeNode(name: Endpoint, options: ChaosClusterOptions): NodeProcess {

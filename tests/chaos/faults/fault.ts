@@ -8,9 +8,10 @@ import type { GroupMembers } from '../workload/groups/members.ts';
 
 /**
  * A host capability that a fault requires. `delay` delays messages, `shim` intercepts syncs and clocks, `mount`
- * provides ext4 images, `xfs` replaces them with XFS, and `prlimit` limits open files.
+ * provides ext4 images, `xfs` replaces them with XFS, `prlimit` limits open files, and `base` starts the cluster
+ * with the base release from the git history. Restarted nodes run today's code.
  */
-export type Capability = 'delay' | 'shim' | 'mount' | 'xfs' | 'prlimit';
+export type Capability = 'delay' | 'shim' | 'mount' | 'xfs' | 'prlimit' | 'base';
 
 /** The nodes from which a fault chooses its victims. */
 export interface Targets {

@@ -1,6 +1,8 @@
+import { globSync, watch } from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { Endpoint } from '../../harness/faults/network.ts';
 import { hostOf, type Layout, nodesOf, playbookLayout, serversLayout } from '../cluster/layouts.ts';
-import { type Fault, type FaultContext, holdWithoutExit, resumeMs } from './fault.ts';
+import { type Fault, type FaultContext, holdWithoutExit, oneOf, resumeMs } from './fault.ts';
 
 async function cutPower(context: FaultContext, victims: readonly Endpoint[]): Promise<void> {
   await Promise.all(victims.map((victim) => context.cluster.node(victim).kill()));
@@ -23,6 +25,61 @@ function totalPowerCut(layout: Layout): Fault {
         await context.awaitProgress();
         await context.sleep((context.dice() * context.faultMs) / 3);
       }
+    },
+  };
+}
+
+/** The directories of a broker's logs that still have a file of format 3. */
+function unconvertedOf({ cluster }: FaultContext, broker: Endpoint): string[] {
+  const paths = globSync(join(cluster.node(broker).directory, 'data/*/*.topicid')).map((path) => dirname(path));
+  return paths.filter((path) => !path.endsWith('journal-format-03')).sort();
+}
+
+/** Starts a broker, and kills it when it begins to write the state of a random log. */
+async function interruptConversion(context: FaultContext, broker: Endpoint): Promise<void> {
+  const [node, logs] = [context.cluster.node(broker), unconvertedOf(context, broker)];
+  if (logs.length === 0) return;
+  let isInterrupted = false;
+  const watcher = watch(oneOf(logs, context), (_, file) => {
+    if (isInterrupted || !file?.startsWith('log-state')) return;
+    isInterrupted = true;
+    void node.kill();
+  });
+  try {
+    await node.start();
+  } catch (error) {
+    if (!isInterrupted) throw error;
+  } finally {
+    watcher.close();
+  }
+}
+
+function conversionPowerCut(layout: Layout, isFull: boolean): Fault {
+  const nodes = nodesOf(layout);
+  const brokers = nodes.filter((node) => node.startsWith('broker'));
+  return {
+    name: `${layout.name}-conversion-${isFull ? 'full-' : ''}power-cut`,
+    doc: `all hosts lose power with the base release, and twice while they convert its data${isFull ? ' on full disks' : ''}`,
+    layout,
+    needs: ['mount', 'base'],
+    isSurvivable: false,
+    losesPageCache: true,
+    run: async (context) => {
+      const cut = async (): Promise<number> => {
+        await cutPower(context, nodes);
+        for (const node of isFull ? nodes : []) context.diskOf(node).fill();
+        const left = brokers.flatMap((broker) => unconvertedOf(context, broker)).length;
+        context.note(`${left} logs are not converted`);
+        return left;
+      };
+      await cut();
+      for (let round = 0; round < 2; round++) {
+        await context.cluster.startNodes(nodes.filter((node) => !brokers.includes(node)));
+        await Promise.all(brokers.map((broker) => interruptConversion(context, broker)));
+        if ((await cut()) === 0 && round === 0) throw new Error('no conversion was interrupted');
+      }
+      await context.cluster.startNodes(nodes);
+      if (!isFull) await context.awaitProgress();
     },
   };
 }
@@ -80,11 +137,14 @@ function onXfs(fault: Fault): Fault {
   return { ...fault, name: `xfs-${fault.name}`, doc: `on XFS, ${fault.doc}`, needs: [...fault.needs, 'xfs'] };
 }
 
+const conversionFaults = [false, true].map((isFull) => conversionPowerCut(playbookLayout, isFull));
+
 /** Faults of whole hosts, in the layouts that we deploy. */
 export const hostFaults: readonly Fault[] = [
   ...faultsOf(playbookLayout),
   ...faultsOf(serversLayout),
   totalPowerCut({ ...playbookLayout, name: 'two-replicas', replicas: 2 }),
   totalPowerCut({ ...serversLayout, name: 'one-replica', replicas: 1 }),
-  ...faultsOf(playbookLayout).map(onXfs),
+  ...conversionFaults,
+  ...[...faultsOf(playbookLayout), ...conversionFaults].map(onXfs),
 ];

@@ -1,5 +1,6 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { base } from '../../compatibility/releases.ts';
 import { Agent } from '../../harness/faults/agent.ts';
 import { delay, monotonicMs } from '../../harness/faults/monotonic.ts';
 import { type ChaosNetwork, client, type Endpoint } from '../../harness/faults/network.ts';
@@ -231,7 +232,7 @@ export class CellRun {
       environmentOf: (name) => ({ ...this.#shims.get(name)?.environment, ...mutantEnvironment(this.#options.mutant) }),
     });
     this.#cluster = cluster;
-    await cluster.start();
+    await cluster.start(cell.fault.needs.includes('base') ? base : undefined);
     this.#backup = cell.workload.hasBackup && new CellBackup(cluster, this.#dice, (text) => this.#note(text));
     await this.#backup?.enable();
     const configs = {

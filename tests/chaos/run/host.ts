@@ -2,6 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { isInHistory } from '../../compatibility/release-code.ts';
+import { base } from '../../compatibility/releases.ts';
 import { UsageError } from '../../harness/command-line.ts';
 import { NamespaceNetwork } from '../../harness/faults/namespaces.ts';
 import type { ChaosNetwork, NetworkKind } from '../../harness/faults/network.ts';
@@ -77,6 +79,7 @@ export function missing(cell: Cell, host: Host): string | undefined {
   if (cell.fault.needs.includes('mount') && !host.canMount) return 'ext4 images cannot be mounted';
   if (cell.fault.needs.includes('xfs') && !DiskImage.isAvailable('xfs')) return 'XFS images cannot be mounted';
   if (cell.fault.needs.includes('prlimit') && !host.canLimitFiles) return 'prlimit is not available';
+  if (cell.fault.needs.includes('base') && !isInHistory(base)) return `the git history lacks release ${base.version}`;
   return undefined;
 }
 

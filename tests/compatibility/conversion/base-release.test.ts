@@ -1,11 +1,12 @@
 // The recovery of the base release is the judge: the conversion must find what it finds in the same files.
+import { crc32c } from '@naru/record';
 import type { DiskImage, ImageEntry } from '@naru/runtime/simulated';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { LogWorld } from '../../../services/broker/src/log/testing/log-world.ts';
 import { isInHistory } from '../release-code.ts';
-import { base } from '../releases.ts';
+import { base, releases } from '../releases.ts';
 import { baseWorld, live } from './base-release.ts';
-import { contentsOf, runFor, startFor, worldWith } from './directories.ts';
+import { contentsOf, recordedImage, runFor, startFor, worldWith } from './directories.ts';
 
 /** 1 stops at every event. */
 const stride = Number(process.env.NARU_CONVERSION_STRIDE ?? 23);
@@ -35,6 +36,15 @@ describe.skipIf(!isInHistory(base))(`a directory of release ${base.version}`, ()
     }).catch(() => {});
     await cut.simulation.runUntil(() => isRunning);
   });
+
+  test.each(Object.keys(releases))(
+    'has the same logs if release %s has written it',
+    async (version) => {
+      const image = await recordedImage(`${version}/data.tar.gz`);
+      expect(await contentsOf(worldWith(image))).toEqual(await judged(image));
+    },
+    600_000,
+  );
 
   test.each(['kill', 'power loss'])(
     'opens whole after a %s at any event',
@@ -100,6 +110,28 @@ describe.skipIf(!isInHistory(base))(`a directory of release ${base.version}`, ()
     },
     600_000,
   );
+
+  test('is refused by that release from the first change of a log on, and stays as it is', async () => {
+    const checksumsOf = (image: DiskImage, part = '/'): string =>
+      [...image]
+        .flatMap(([path, entry]) => (path.includes(part) ? `${path} ${'bytes' in entry && crc32c(entry.bytes)}` : []))
+        .sort()
+        .join('\n');
+    const ofLogs = (image: DiskImage): string => checksumsOf(image, '-0/');
+    for (let [events, isOver] = [0, false]; !isOver; events += Math.ceil(stride / 4)) {
+      const world = worldWith(stage('running'), events);
+      isOver = await startFor(world, events);
+      world.node.losePower();
+      const image = world.node.disk.image();
+      const earlier = worldWith(image, 1, BaseWorld);
+      const outcome = await earlier.start().then(() => 'it has started', String);
+      if (outcome === 'it has started') expect([isOver, ofLogs(image)]).toEqual([false, ofLogs(stage('running'))]);
+      else {
+        expect(outcome).toContain('this data directory has format 4');
+        expect(checksumsOf(earlier.node.disk.image())).toBe(checksumsOf(image));
+      }
+    }
+  }, 600_000);
 });
 
 /** The image with each file missing, cut, outdated, foreign or with a wrong bit, and with some pairs of these. */

@@ -1,3 +1,4 @@
+import { Distribution } from '@naru/observability';
 import { type DiskImage, type SimulatedDisk, SimulatedSpace } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
 import { DirectoryGuard } from '../../../services/broker/src/log/directories/directory-guard.ts';
@@ -35,10 +36,6 @@ describe.each(['0.1.0/data.tar.gz', 'formats/format-2.tar.gz', 'formats/format-3
         isOver = await startFor(world, run * step);
         if (run % 2 === 0) world.node.crash();
         else world.node.losePower();
-        // Earlier releases refuse the directory only because of its manifest.
-        const left = world.node.disk.image();
-        if (left.get(`${dataDirectory}/log-manifest`)?.kind !== 'directory')
-          expect(filesOfLogs(left)).toEqual(filesOfLogs(image));
         await startFor(world, (run * 37) % 400);
         world.node.losePower();
         await expectConverted(world, `event ${run * step}`);
@@ -53,10 +50,6 @@ describe.each(['0.1.0/data.tar.gz', 'formats/format-2.tar.gz', 'formats/format-3
     });
   },
 );
-
-function filesOfLogs(image: DiskImage): string[] {
-  return [...image.keys()].filter((path) => /-\d+\//.test(path)).sort();
-}
 
 /** Like a real file system, it gives each file whole blocks. */
 class BlockSpace extends SimulatedSpace {
@@ -81,7 +74,7 @@ function fullWorld(image: DiskImage, reserveBytes: number): LogWorld {
   world.managerOptions = () => {
     const { runtime, ...options } = optionsOf();
     const rules = { isInternalTopic: () => false };
-    const guarded = { ...runtime, syncMs: { observe: () => {} }, isOneOfSeveral: false, space: rules };
+    const guarded = { ...runtime, syncMs: new Distribution(), isOneOfSeveral: false, space: rules };
     return { ...options, runtime: { ...runtime, disk: new DirectoryGuard(guarded, dataDirectory) } };
   };
   return world;
