@@ -5,9 +5,9 @@ import type { EarlierLog } from './earlier-log.ts';
 import { unconvertedLogStart } from './unconverted.ts';
 
 /**
- * The log start offset of formats 1 to 3. A deletion left it in the name of a `.logstart` file, in the checkpoint of the
- * data directory, and as the start of the first leader epoch. One wrong number must not delete records (row 64), so an
- * offset within the segments needs two sources. Any one source explains why earlier segments are missing.
+ * The log start offset of formats 1 to 3. A deletion left it in the name of a `.logstart` file, in the checkpoint of
+ * the data directory, and as the start of the first leader epoch. One wrong number must not delete records (row 64), so
+ * an offset within the segments needs two sources. Any one source explains why earlier segments are missing.
  */
 export async function logStartOf(disk: Disk, log: EarlierLog, firstEpochStart: number | undefined): Promise<number> {
   const { directory, files, checkpointedStart } = log;
