@@ -184,7 +184,7 @@ export const catalogueMutants: readonly Mutant[] = [
   {
     name: 'believe-a-state-without-its-checksum',
     file: 'services/broker/src/log/state/state-format.ts',
-    line: 'if (line.toString(\'latin1\', 0, checksumBytes) !== checksumOf(line)) return undefined;',
+    line: "if (line.toString('latin1', 0, checksumBytes) !== checksumOf(line)) return undefined;",
     wrong: '',
     guard: 'row 64: C1, R1',
     test: 'services/broker/src/log/lost-files.test.ts',

@@ -31,7 +31,9 @@ const cases: Partial<typeof usual>[] = [
   // Without its journal, the log is also shorter than the others. A low bit gives an epoch that the partition has
   // reached.
   ...[2, 3].flatMap((members) =>
-    [0, 1, 2, 8].flatMap((bit) => ['kept', 'lost'].map((state, position) => ({ stop: 'power', members, minIsr: 2, bit, position, state }))),
+    [0, 1, 2, 8].flatMap((bit) =>
+      ['kept', 'lost'].map((state, position) => ({ stop: 'power', members, minIsr: 2, bit, position, state })),
+    ),
   ),
   ...[1, 2].map((extraCrashes) => ({ stop: 'power', members: 2, bit: 0, extraCrashes, state: 'kept' })),
 ];

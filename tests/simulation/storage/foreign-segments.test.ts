@@ -129,17 +129,20 @@ describe('row 98: an intact log does not yield to the only other member, which h
   }
 
   describe.each([1, 2])('with broker %i as the leader', (leader) => {
-    test.each([false, true])('after a full disk has refused the description of a batch (space returns: %s)', async (spaceReturns) => {
-      const { cluster, acknowledged, send, withoutSpace, expectKept } = await withTwoReplicas(leader);
-      const freeSpace = withoutSpace();
-      void send('first');
-      await cluster.sim.runFor(2_000);
-      if (spaceReturns) {
-        freeSpace();
+    test.each([false, true])(
+      'after a full disk has refused the description of a batch (space returns: %s)',
+      async (spaceReturns) => {
+        const { cluster, acknowledged, send, withoutSpace, expectKept } = await withTwoReplicas(leader);
+        const freeSpace = withoutSpace();
+        void send('first');
         await cluster.sim.runFor(2_000);
-        expect(acknowledged).toEqual(['first']);
-      }
-      await expectKept();
-    });
+        if (spaceReturns) {
+          freeSpace();
+          await cluster.sim.runFor(2_000);
+          expect(acknowledged).toEqual(['first']);
+        }
+        await expectKept();
+      },
+    );
   });
 });

@@ -1,7 +1,7 @@
 import type { SimulatedNode } from '@naru/runtime/simulated';
+import { logManifestFile } from '../../../services/broker/src/log/files/log-manifest.ts';
 import type { Backup } from '../backup/backup.ts';
 import { backupFaults } from '../backup/faults.ts';
-import { logManifestFile } from '../../../services/broker/src/log/files/log-manifest.ts';
 import { unidentifiedDirectory } from '../damage/file-damage.ts';
 import { procedureFaults } from '../procedures/faults.ts';
 import { queueFaults } from '../queues/faults.ts';
