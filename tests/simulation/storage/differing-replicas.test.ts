@@ -5,6 +5,7 @@ import { expect, test, vi } from 'vitest';
 import { PeerChannels } from '../../../services/broker/src/replication/peer-channels.ts';
 import { ReplicaComparison } from '../../../services/broker/src/replication/removal/replica-comparison.ts';
 import { Operator } from '../coordinators/operator.ts';
+import { changeState } from './stored-state.ts';
 
 const segment = '/data/t-0/00000000000000000000.log';
 const values = ['first', 'right', 'third'];
@@ -43,6 +44,10 @@ async function rejoin(operator: Operator, id: number): Promise<void> {
   await cluster.sim.complete(cluster.closeBroker(id));
   cluster.crashBroker(id);
   forge(operator, id);
+  // The sum of the CRCs would expose the batch without another replica.
+  changeState(cluster.node(`b${id}`).disk, '/data/t-0', ({ segments }) => {
+    Reflect.deleteProperty(segments[0]?.extent ?? {}, 'crcSum');
+  });
   await cluster.restartBroker(id);
   await cluster.sim.runUntil(() => cluster.isrOf('t', 0).includes(id));
 }

@@ -16,7 +16,6 @@ export function storedState(disk: SimulatedDisk, directory: string): { facts: Lo
  * earlier format would. `emptyEpochs` has the start offsets of further epochs.
  */
 export function acceptEpochs(disk: SimulatedDisk, directory: string, emptyEpochs: Record<number, number> = {}): void {
-  const { facts, sequence } = storedState(disk, directory);
   const epochs = { ...emptyEpochs };
   let latest = -1;
   for (const path of segmentPaths(disk, directory)) {
@@ -26,5 +25,12 @@ export function acceptEpochs(disk: SimulatedDisk, directory: string, emptyEpochs
       epochs[latest] = header.baseOffset;
     }
   }
-  disk.writeAtRest(`${directory}/log-state`, encodeRecord({ sequence, change: { ...facts, epochs } }));
+  changeState(disk, directory, (facts) => Object.assign(facts, { epochs }));
+}
+
+/** Replaces the state of a closed log with a valid one. */
+export function changeState(disk: SimulatedDisk, directory: string, change: (facts: LogFacts) => void): void {
+  const { facts, sequence } = storedState(disk, directory);
+  change(facts);
+  disk.writeAtRest(`${directory}/log-state`, encodeRecord({ sequence, change: facts }));
 }
