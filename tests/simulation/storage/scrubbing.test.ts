@@ -22,7 +22,12 @@ async function started(replicationFactor: number, minInSync: number) {
     return cluster.sim.runUntil(() => producer.acked.length >= before + 10);
   };
   const expectRepair = async (id: number): Promise<void> => {
-    await cluster.sim.runUntil(() => diskOf(id).image().keys().some((path) => path.includes('-stray')));
+    await cluster.sim.runUntil(() =>
+      diskOf(id)
+        .image()
+        .keys()
+        .some((path) => path.includes('-stray')),
+    );
     await cluster.sim.runUntil(() => cluster.isrOf(topic, 0).length === replicationFactor);
     await expectWrites();
     await cluster.sim.complete(producer.stop());
