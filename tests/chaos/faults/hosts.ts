@@ -35,13 +35,13 @@ function unconvertedOf({ cluster }: FaultContext, broker: Endpoint): string[] {
   return paths.filter((path) => !path.endsWith('journal-format-03')).sort();
 }
 
-/** Starts a broker, and kills it when it begins to write the state of a random log. */
-async function interruptConversion(context: FaultContext, broker: Endpoint): Promise<void> {
+/** Starts a broker, and kills it when it changes a file with this name in a random log. */
+async function interruptConversion(context: FaultContext, broker: Endpoint, name: string): Promise<void> {
   const [node, logs] = [context.cluster.node(broker), unconvertedOf(context, broker)];
   if (logs.length === 0) return;
   let isInterrupted = false;
   const watcher = watch(oneOf(logs, context), (_, file) => {
-    if (isInterrupted || !file?.startsWith('log-state')) return;
+    if (isInterrupted || !file?.includes(name)) return;
     isInterrupted = true;
     void node.kill();
   });
@@ -73,10 +73,11 @@ function conversionPowerCut(layout: Layout, isFull: boolean): Fault {
         return left;
       };
       await cut();
-      for (let round = 0; round < 2; round++) {
+      // The conversion of a log first writes its state, and then removes its topic id.
+      for (const name of ['log-state', '.topicid']) {
         await context.cluster.startNodes(nodes.filter((node) => !brokers.includes(node)));
-        await Promise.all(brokers.map((broker) => interruptConversion(context, broker)));
-        if ((await cut()) === 0 && round === 0) throw new Error('no conversion was interrupted');
+        await Promise.all(brokers.map((broker) => interruptConversion(context, broker, name)));
+        if ((await cut()) === 0 && name === 'log-state') throw new Error('no conversion was interrupted');
       }
       await context.cluster.startNodes(nodes);
       if (!isFull) await context.awaitProgress();
