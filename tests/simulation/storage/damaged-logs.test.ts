@@ -37,11 +37,11 @@ interface Damaged {
 /**
  * Flips a bit of an early batch on one replica's disk. Nothing is served from memory, so that the damage is noticed.
  */
-async function damaged(seed: number, whose: 'leader' | 'follower'): Promise<Damaged> {
+async function damaged(seed: number, whose: 'leader' | 'follower', checkpointMs = 10): Promise<Damaged> {
   const brokerConfig = {
     'log.memory.bytes': 0,
     'replica.lag.time.max.ms': 3_000,
-    'log.flush.offset.checkpoint.interval.ms': 10,
+    'log.flush.offset.checkpoint.interval.ms': checkpointMs,
   };
   const cluster = await SimulatedCluster.start({ seed, brokerConfig });
   await cluster.createTopic(topic, 1, 3, { 'min.insync.replicas': '2' });
@@ -95,6 +95,17 @@ describe('a replica whose stored log is damaged (rows 21, 57, 58)', () => {
     const run = await damaged(22, 'follower');
     run.cluster.crashBroker(run.victim);
     await run.cluster.restartBroker(run.victim);
+    await expectWhole(run);
+  });
+
+  test('an uncertain end is quarantined before it is fetched again', async () => {
+    const run = await damaged(22, 'follower', 60_000);
+    const { cluster, victim } = run;
+    const { disk } = cluster.node(`b${victim}`);
+    cluster.crashBroker(victim);
+    // The replay would repair the batch.
+    disk.restore(new Map([...disk.image()].filter(([path]) => !path.endsWith('.journal'))));
+    await cluster.restartBroker(victim);
     await expectWhole(run);
   });
 

@@ -63,6 +63,8 @@ function goDark({ cluster, brokerIds }: Run): void {
 
 function damage(cluster: SimulatedCluster, id: number, offset: number): void {
   const { disk } = cluster.node(`b${id}`);
+  // A replay would fill the hole.
+  disk.restore(new Map([...disk.image()].filter(([path]) => !path.endsWith('.journal'))));
   const bytes = disk.contentOf(segment);
   let at = 0;
   for (const batch of batchesIn(bytes)) {
@@ -97,8 +99,8 @@ describe('all nodes lose power, and every replica has a hole in its unsynced tai
       const names = await run.cluster.sim.complete(run.cluster.node('b1').runtime.disk.list('/data'));
       expect(
         names.filter((name) => name.includes('stray')),
-        'what was never synced is cut, not kept',
-      ).toEqual([]);
+        'the batches after the hole are quarantined',
+      ).toHaveLength(1);
     },
   );
 

@@ -32,8 +32,8 @@ export interface RepairFacts {
  * `rebuild-state` accepts the segments as they are. Any damage in them then gets a new plan.
  *
  * These steps end the repair.
- * - `truncate`: removes the records from the damage on.
- * - `quarantine-end`: the same, after copying them aside.
+ * - `truncate`: removes the records from the damage on, after copying them aside if the disk has room.
+ * - `quarantine-end`: the same, but never without the copy.
  * - `replace-log`: starts again with an empty log.
  */
 export type RepairPlan =

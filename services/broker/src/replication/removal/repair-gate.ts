@@ -1,6 +1,7 @@
-import { assert, isDiskError } from '@naru/runtime';
+import { assert, type Disk, isDiskError } from '@naru/runtime';
 import { hasRoomFor, quarantineSegments } from '../../log/files/quarantined-segments.ts';
 import { StorageError, UnreadableError } from '../../log/log-errors.ts';
+import type { LogDamage } from '../../log/log-types.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import {
   type DamagedRange,
@@ -29,6 +30,8 @@ const segmentsMax = 8;
 export class RepairGate {
   readonly #context: GateContext;
   readonly #options: GateOptions;
+  /** The damage whose bytes are quarantined already. A new leader epoch starts the repair again. */
+  readonly #kept = new WeakSet<LogDamage>();
 
   constructor(context: GateContext) {
     this.#context = context;
@@ -61,7 +64,7 @@ export class RepairGate {
       const range = segmentsLeft > 0 ? await damagedRangeOf(log).catch(unlessLost) : undefined;
       if (!isWanted()) return;
       const plan = this.#plan('follower', log, range);
-      if (plan === 'truncate') return this.#truncate(log);
+      if (plan === 'truncate') return this.#cutTail(log, isWanted);
       if (plan === 'replace-log') return this.#replace(log).catch(unlessLost);
       assert(range !== undefined, `${plan} has a segment`);
       const step = plan === 'drop-segment' ? this.#drop(log, range) : this.#fetch(log, range, followed, isWanted);
@@ -79,7 +82,7 @@ export class RepairGate {
       const { offset } = log.damage;
       const range = offset > salvagedAt ? await damagedRangeOf(log).catch(unlessLost) : undefined;
       const plan = this.#plan(electionOf(state), log, range);
-      if (plan === 'truncate') return this.#truncate(log);
+      if (plan === 'truncate') return this.#cutTail(log, () => true);
       if (plan === 'quarantine-end') return this.#quarantineEnd(log, offset);
       if (plan === 'rebuild-state') {
         log = await this.#rebuild(log);
@@ -204,9 +207,7 @@ export class RepairGate {
   async #replace(log: PartitionLog): Promise<undefined> {
     const { runtime, logs, logger } = this.#options;
     const { topic, topicId, partition, damage, directory } = log;
-    let bytes = 0;
-    for (const segment of log.segments) bytes += (await runtime.disk.stat(segment.path(logSuffix)))?.size ?? 0;
-    if (await hasRoomFor(runtime.disk, directory, bytes)) {
+    if (await hasRoomFor(runtime.disk, directory, await bytesFrom(runtime.disk, log, 0))) {
       logger.warn({ topic, partition, damage }, 'quarantining a damaged log and fetching it again');
       await logs.quarantine(this.#context.permit, topicId, partition);
     } else {
@@ -218,6 +219,24 @@ export class RepairGate {
       );
       await logs.delete(permit, topicId, partition);
     }
+  }
+
+  /** Another log has all acknowledged records, so the repair does not wait for a quarantine that is impossible. */
+  async #cutTail(log: PartitionLog, isWanted: () => boolean): Promise<void> {
+    const { runtime, logger } = this.#options;
+    const { topic, partition, logEndOffset, damage } = log;
+    const keep = async (): Promise<void> => {
+      if (damage === undefined || this.#kept.has(damage)) return;
+      if (!(await hasRoomFor(runtime.disk, log.directory, await bytesFrom(runtime.disk, log, logEndOffset)))) return;
+      const path = await quarantineSegments(runtime, log, logEndOffset);
+      this.#kept.add(damage);
+      logger.warn({ topic, partition, path }, 'quarantined the uncertain end of a log');
+    };
+    await keep().catch((err: unknown) => {
+      if (!(err instanceof StorageError) && !isDiskError(err)) throw err;
+      logger.warn({ topic, partition, err }, 'could not quarantine the uncertain end of a log');
+    });
+    if (isWanted()) await this.#truncate(log);
   }
 
   async #quarantineEnd(log: PartitionLog, offset: number): Promise<void> {
@@ -232,6 +251,15 @@ export class RepairGate {
     this.#options.logger.warn({ topic, partition, damage }, 'truncating a damaged log to its intact part');
     await log.lifecycle.truncateTo(this.#context.permit, damage?.offset ?? log.logEndOffset);
   }
+}
+
+/** The size of the files from the segment with `offset` on, which includes invalid bytes. */
+async function bytesFrom(disk: Disk, { segments }: PartitionLog, offset: number): Promise<number> {
+  const first = segments.findLastIndex(({ baseOffset }) => baseOffset <= offset);
+  let bytes = 0;
+  for (const segment of segments.slice(Math.max(0, first)))
+    bytes += (await disk.stat(segment.path(logSuffix)))?.size ?? 0;
+  return bytes;
 }
 
 function rebuildRequestOf({
