@@ -117,8 +117,7 @@ export function withBit(image: DiskImage, path: string, field: 'epoch' | 'offset
 export function withUncheckedEpoch(image: DiskImage, path: string, bit = 8): DiskImage {
   const flipped = withBit(image, path, 'epoch', bit);
   if (flipped === image) return image;
-  const isEvidence = (file: string): boolean =>
-    file.endsWith('.journal') || file === `${directoryOf(path)}/log-state`;
+  const isEvidence = (file: string): boolean => file.endsWith('.journal') || file === `${directoryOf(path)}/log-state`;
   return new Map([...flipped].filter(([file]) => !isEvidence(file)));
 }
 

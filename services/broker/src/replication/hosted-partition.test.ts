@@ -156,7 +156,8 @@ describe('row 20 (KAFKA-9307): a change of role is complete when all its steps a
   test('a change of role that failed has no effect', async () => {
     hosted.setTarget({ kind: 'idle' });
     await settle();
-    world.node.disk.failSyncs();
+    // That of the journal, and then that of the state.
+    world.node.disk.failSyncs('', 2);
     // An unclean election always writes its epoch.
     hosted.setTarget(leader(5, 5));
     await settle();

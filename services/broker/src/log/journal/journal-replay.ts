@@ -138,12 +138,15 @@ class SegmentWriter {
   }
 
   add(entry: JournalEntry): void {
-    const { baseOffset, position, bytes } = entry;
+    const { position, bytes } = entry;
     const anchor = this.#anchor;
     this.#anchor = bytes.length === anchorBytes ? entry : undefined;
     if (this.#anchor !== undefined) return;
-    if (position === stateRecordPosition || bytes.length < batchHeaderBytes) return this.target.onOtherEntry(entry);
-    if (readInt64(bytes, 0) < this.target.recoveryPoint) return;
+    if (position === stateRecordPosition || bytes.length < batchHeaderBytes) this.target.onOtherEntry(entry);
+    else if (readInt64(bytes, 0) >= this.target.recoveryPoint) this.#addBatches(entry, anchor);
+  }
+
+  #addBatches({ baseOffset, position, bytes }: JournalEntry, anchor: Anchor | undefined): void {
     let run = this.#runs.at(-1);
     if (run?.baseOffset !== baseOffset || run.end !== position) {
       run = { baseOffset, position, anchor, chunks: [], end: position };
