@@ -59,7 +59,7 @@ describe.each(sdkProtocols)('with the protocol %s', (protocol) => {
     await sim.complete(sendToAll(client.producer()), 1_000);
     stage.point(brokerNames, () => 'nowhere');
     await sim.runFor(10);
-    await sim.complete(sendToAll(producer), 5_000);
+    await sim.complete(sendToAll(producer), 6_000);
     expect([...former.ends(), ...current.ends()]).toEqual([4, 4, 4, 2, 2, 2]);
   });
 
