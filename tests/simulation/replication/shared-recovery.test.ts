@@ -61,7 +61,7 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-test('after a crash of all nodes, a replica syncs only its recovered segment and its directory', async () => {
+test('after a crash of all nodes, a replica syncs only its recovered segment and its state', async () => {
   const cluster = await started();
   const work = await workOf(cluster, () => restartAll(cluster));
   expect(work.syncs).toBeLessThan(2.4);

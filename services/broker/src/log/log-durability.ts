@@ -95,6 +95,8 @@ export class LogDurability {
     const isNamed = !state.hasPending && state.facts.segments[segments.active.baseOffset]?.extent !== undefined;
     if (isNamed || (state.isUnnamed && bounds.logEndOffset === 0)) segments.assumeSyncedDirectory();
     await aborted.open();
+    // The recovery point can then wait for the next checkpoint, which saves a second sync of the state.
+    if (recoveryPoint < bounds.logEndOffset) await ignoreShortage(state.sync());
     await ignoreShortage(this.sync());
     // A log without traffic needs no descriptor. The first append or read opens the file again.
     if (!segments.active.isDirty) await segments.active.close();
