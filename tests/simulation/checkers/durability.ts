@@ -9,6 +9,7 @@ import type { Replica } from './truth.ts';
 /** What one process of a machine had counted as durable when it ended. */
 interface Legacy {
   readonly life: number;
+  readonly directoryIds: string;
   readonly flushedOffsets: Map<string, number>;
 }
 
@@ -43,6 +44,8 @@ export class DurabilityChecker {
     const legacy = this.#legacies.get(machine);
     // A process can truncate a log before the checkers see it, and can even end before that.
     if (legacy?.life !== machine.lives - 1 || log.truncationsCount > 0) return;
+    // A scenario has replaced the disk.
+    if (legacy.directoryIds !== directoryIdsOf(machine)) return;
     const durable = legacy.flushedOffsets.get(key) ?? 0;
     require(log.logEndOffset >= durable, 'R13', () =>
       `${name}: has counted ${durable} as durable, but has recovered ${log.logEndOffset} (${log.damage?.reason})`);
@@ -56,6 +59,10 @@ export class DurabilityChecker {
       const isKept = isAssigned && !log.lifecycle.isTruncating && segmentPaths(machine.disk, log.directory).length > 0;
       if (isKept) flushedOffsets.set(key, log.flushedOffset);
     }
-    this.#legacies.set(machine, { life: machine.lives, flushedOffsets });
+    this.#legacies.set(machine, { life: machine.lives, directoryIds: directoryIdsOf(machine), flushedOffsets });
   }
+}
+
+function directoryIdsOf({ disk }: SimulatedNode): string {
+  return [...disk.files().keys()].filter((path) => path.endsWith('.directoryid')).join();
 }

@@ -50,11 +50,13 @@ test('a share group is reported while its coordinator cannot store its progress'
   const leader = cluster.broker(cluster.leaderOf('jobs', 0) as number);
   const reported = () => leader.consoleParts.conditions.report((name) => name === 'share-progress-blocked');
   const others = cluster.brokerIds.filter((id) => id !== leader.id);
+  // Without a second replica, the coordinator cannot store the group, and a new one cannot load it.
+  const wasCoordinator = cluster.leaderOf('__consumer_offsets', 0) === leader.id;
+  const code = wasCoordinator ? 'COORDINATOR_NOT_AVAILABLE' : 'COORDINATOR_LOAD_IN_PROGRESS';
   for (const id of others) cluster.crashBroker(id);
   hanging.resolve();
   await sim.runFor(60_000);
-  // The last broker becomes the coordinator, but cannot load the group without a second replica.
-  expect(reported()).toMatchObject([{ text: expect.stringContaining('jobs-0 (COORDINATOR_LOAD_IN_PROGRESS)') }]);
+  expect(reported()).toMatchObject([{ text: expect.stringContaining(`jobs-0 (${code})`) }]);
   // The condition must also cover state that could not even be loaded.
   for (const shared of leader.shares.partitions) shared.close(undefined);
   await sim.runFor(20_000);
