@@ -38,6 +38,8 @@ export async function factsOf(disk: Disk, found: EarlierLog, lease: string): Pro
   const proofs = new EarlierProofs(disk, log);
   const { endOffset, flaw } = await new EarlierSegments(disk, log, { epochs, proofs, compaction }).describe(facts);
   epochs.finish(endOffset);
+  // A clean shutdown has synced all batches, so a flaw that only recovery finds is a loss too.
+  if (log.wasCleanShutdown && log.recoveryPoint === undefined && flaw === undefined) facts.recoveryPoint = endOffset;
   await proofs.describeDerivedFiles(facts);
   // Only the recovery point of a crash leaves room for unsynced writes.
   const isLoss = log.wasCleanShutdown || log.recoveryPoint === undefined;

@@ -54,6 +54,7 @@ export class EarlierSegments {
         facts.segments[baseOffset] = isOwn ? { firstCrc, extent } : {};
         // Recovery removes the empty segments after a torn tail.
         if (flaw === undefined || extent.bytes > 0) endOffset = Math.max(endOffset, extent.endOffset);
+        if (!isOwn) flaw ??= { offset: baseOffset, file, position: 0, reason: 'the segment is foreign or outdated' };
         const reason = bad?.reason ?? `the segment ends at ${extent.endOffset}, but the next one starts at ${next}`;
         if (bad !== undefined || extent.endOffset !== (next ?? extent.endOffset))
           flaw ??= { offset: extent.endOffset, file, position: extent.bytes, reason };
