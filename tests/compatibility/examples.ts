@@ -41,7 +41,7 @@ const expectations: Readonly<Record<string, Expectation>> = {
   'plain-grpc.ts': { result: /numbers-0: end offset 4/, end: 'by-itself' },
   'rebalance-listener.ts': { result: handled },
   'retry-topics.ts': { result: /numbers-retry-1 3 processed/ },
-  'revenue-by-window.ts': { flags: [`--port=${9092 + (await freePortOffset(1, 1))}`], result: /ada: 42/ },
+  'revenue-by-window.ts': { result: /ada: 42/ },
   'transactions.ts': { result: /numbers-0: at offset 0/ },
   'word-count.ts': { result: /be: 2/ },
 };
@@ -75,7 +75,8 @@ export async function checkExamples(directory: string): Promise<void> {
   for (const name of examples) {
     const { flags = [], result, end } = expectations[name] as Expectation;
     const out = join(cwd, `${name}.out`);
-    const argv = [name, '--bootstrap-server', bootstrapServers, '--out', out, ...flags];
+    const port = `--port=${9092 + (await freePortOffset(1, 1))}`;
+    const argv = [name, '--bootstrap-server', bootstrapServers, '--out', out, port, ...flags];
     await using program = new Program(process.execPath, argv, { cwd, env: { TMPDIR: cwd } });
     const seen = async () => program.stderr + program.stdout + (await readFile(out, 'latin1').catch(() => ''));
     await waitUntil(async () => !program.isRunning || result.test(await seen()), 60_000);

@@ -152,7 +152,7 @@ async function checkEvents() {
   await sendTen(20);
   assert.deepEqual((await read('events', 30)).map(({ value }) => Number(value)), range(0, 30));
   await eventually(isrOfEvents, [1, 2, 3]);
-  await eventually(() => proofsOfEvents().map((proof) => proof.includes('_-2_')), [false]);
+  await eventually(proofsOfEvents, []);
 }
 
 if (mode === 'write') {
