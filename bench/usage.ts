@@ -1,5 +1,5 @@
 // What server processes use, read from /proc. On systems without /proc, the results are NaN.
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 
 /** The user and system time of all threads of the processes. The kernel reports hundredths of a second. */
 export function cpuSecondsOf(pids: readonly number[]): number {
@@ -47,6 +47,10 @@ export function residentMebibytesOf(pid: number): number {
 
 export function peakMebibytesOf(pid: number): number {
   return Number(/^VmHWM:\s+(\d+) kB/m.exec(read(pid, 'status'))?.[1]) / 1_024;
+}
+
+export function resetPeakMemory(pids: readonly number[]): void {
+  if (process.platform === 'linux') for (const pid of pids) writeFileSync(`/proc/${pid}/clear_refs`, '5');
 }
 
 /** Counts files and connections. */
