@@ -11,6 +11,7 @@ import { guardRun } from '../tests/harness/guardian/run.ts';
 import { release } from './kafka/apache-cluster.ts';
 import { limitFigures, type MachineLimits, measureMachine } from './limits/machine.ts';
 import { aimsOf, type Figure, formatTable, type Run } from './report.ts';
+import { benchSurvey } from './survey/main.ts';
 import { benchAged } from './workloads/aged.ts';
 import { benchBadHost, benchFullLoad } from './workloads/bad-host.ts';
 import { benchCapture } from './workloads/capture.ts';
@@ -62,6 +63,7 @@ const options = {
   'without-consumers': { type: 'boolean' },
   scale: { type: 'string', default: '1' },
   cases: { type: 'string' },
+  seed: { type: 'string' },
   keep: { type: 'string' },
   profiles: { type: 'string' },
   minutes: { type: 'string' },
@@ -103,6 +105,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
     Object.entries(comparisons).map(([name, table]) => [name, () => benchLoad(table, loadOptions)]),
   ),
   start: benchStart,
+  survey: () => benchSurvey({ ...values, ...loadOptions }),
   recovery: () => benchRecovery(loadOptions),
   coordinator: withLimits(benchCoordinator),
   console: () => benchConsole(scale),
