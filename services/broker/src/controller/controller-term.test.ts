@@ -61,7 +61,7 @@ async function setUp(brokerIds: readonly number[] = [1, 2, 3]) {
 
 const spec = (name: string, extra: Partial<TopicSpec> = {}): TopicSpec => ({
   name,
-  topicId: topicIdOf(name),
+  topicId: topicIdOf(name.replace('.', '-')),
   numPartitions: 2,
   replicationFactor: 2,
   assignments: [],
@@ -207,6 +207,69 @@ describe('controller term', () => {
       expect(ends).toEqual([]);
     },
   );
+
+  it('writes the changes of different topics that are queued together in one multi', async () => {
+    const { cluster, becomeController, settle } = await setUp();
+    const { term } = await becomeController(1);
+    await settle();
+    const names = Array.from({ length: 30 }, (_, index) => `t${index}`);
+    const writesOf = async (change: (name: string) => Promise<{ ok: boolean }>): Promise<number> => {
+      const before = cluster.coordinator.log.length;
+      expect((await Promise.all(names.map(change))).every(({ ok }) => ok)).toBe(true);
+      return cluster.coordinator.log.length - before;
+    };
+    const set = new Map([['retention.ms', '5']]);
+    expect(await writesOf((name) => term.createTopic(spec(name), false))).toBe(1);
+    expect(await writesOf((name) => term.addPartitions(name, { count: 3, assignments: [] }, false))).toBe(1);
+    expect(await writesOf((name) => term.alterTopicConfig(name, { set, remove: [] }, false))).toBe(1);
+    const shapes = [...cluster.image.topics.values()].map(({ partitions, config }) => [partitions.length, config]);
+    expect(shapes).toEqual(names.map(() => [3, set]));
+    expect(await writesOf((name) => term.deleteTopic(name))).toBe(2);
+    expect([cluster.image.topics.size, cluster.image.deletedTopicIds.size]).toEqual([0, 30]);
+  });
+
+  it.each([undefined, 'lose-answer', 'lose-request'] as const)(
+    'changes that are queued together have the results of changes in turn (%s)',
+    async (fault) => {
+      const { cluster, becomeController, settle } = await setUp();
+      const { term, session, ends } = await becomeController(1);
+      await term.createTopic(spec('old'), false);
+      await settle();
+      const set = (key: string) => term.alterTopicConfig('a.b', { set: new Map([[key, '50000']]), remove: [] }, false);
+      if (fault) session.faults.push(fault);
+      const results = await Promise.all([
+        term.createTopic(spec('a.b'), false),
+        term.createTopic(spec('a_b'), false),
+        term.createTopic(spec('a.b', { topicId: topicIdOf('again') }), false),
+        term.createTopic(spec('same-id', { topicId: topicIdOf('a-b') }), false),
+        term.deleteTopic('old'),
+        term.addPartitions('a.b', { count: 2, assignments: [] }, false),
+        set('retention.ms'),
+        set('segment.ms'),
+        term.addPartitions('a.b', { count: 3, assignments: [] }, false),
+      ]);
+      expect(results.map((result) => result.ok || result.error)).toEqual([
+        ...[true, 'INVALID_TOPIC_EXCEPTION', 'TOPIC_ALREADY_EXISTS', 'INVALID_REQUEST'],
+        ...[true, 'INVALID_PARTITIONS', true, true, true],
+      ]);
+      expect([...cluster.image.topics.keys()]).toEqual(['a.b']);
+      expect(cluster.image.topics.get('a.b')).toMatchObject({ partitions: { length: 3 }, config: { size: 2 } });
+      expect(ends).toEqual([]);
+    },
+  );
+
+  it('a conflict of one change fails no other change of its multi, and no refusal outlives its cause', async () => {
+    const { cluster, becomeController, settle } = await setUp();
+    const { term, session } = await becomeController(1);
+    await settle();
+    // The image ignores a znode that it cannot decode, so each attempt to create the topic is rejected.
+    await cluster.admin.write([{ kind: 'create', path: paths.topic('a.b'), data: Buffer.from('?') }]);
+    const results = await Promise.all(['a.b', 'a_b', 'c'].map((name) => term.createTopic(spec(name), false)));
+    expect(results.map((result) => result.ok || result.error)).toEqual(['UNKNOWN_SERVER_ERROR', true, true]);
+    session.beforeWrite = async () => term.end(new Error('the broker is stopping'));
+    const late = await Promise.allSettled([term.createTopic(spec('a_b2'), false), term.deleteTopic('c')]);
+    expect(late).toMatchObject([{ status: 'fulfilled' }, { reason: expect.any(FencedControllerError) }]);
+  });
 
   it('finishes the deletion that another controller has started, in batches', async () => {
     const { cluster, becomeController, settle } = await setUp();

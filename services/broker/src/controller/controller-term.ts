@@ -1,13 +1,13 @@
 import type { ConfigDefinition, Settings } from '@naru/config';
-import type { CoordinatorSession, WriteOperation } from '@naru/coordinator-client';
+import type { CoordinatorSession } from '@naru/coordinator-client';
 import type { Logger } from '@naru/observability';
 import { assert, type Clock, groupBy, longWorkOf, type Random, type Timers } from '@naru/runtime';
-import { isCoordinatorError } from '../metadata/coordinator-errors.ts';
 import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { defaultReplicasMax, type Member } from '../metadata/partition-state.ts';
 import type { Rebalance } from '../metadata/rebalance.ts';
+import { attemptsMax, ChangeWriter, type Done, type QueuedChange, type TreeChange } from './change-writer.ts';
 import type { Election } from './controller-election.ts';
 import { absentBrokers, planAbsences, planUnregistration } from './core/absent-brokers.ts';
 import { planStopping } from './core/broker-changes.ts';
@@ -55,21 +55,8 @@ export interface TermOptions {
 
 /** The maximum number of queued commands. Further commands are rejected. */
 const commandsMax = 10_000;
-/** Commands that write nothing complete without waiting, so the loop yields to the event loop after this number. */
-const commandsPerTurn = 50;
-/** It yields earlier if their decisions have taken this long, because a decision can examine all topics. */
-const decisionsMsPerTurn = 10;
-/** The maximum number of attempts to write a change. An attempt fails if the cluster changes concurrently. */
-const attemptsMax = 10;
-
-export interface Done {
-  readonly ok: true;
-}
-
-/** A planned change to the coordinators' tree. The multis are written sequentially. */
-export interface TreeChange extends Done {
-  readonly multis: readonly (readonly WriteOperation[])[];
-}
+/** Steps that write nothing complete without waiting, so the loop yields to the event loop after this number. */
+const stepsPerTurn = 50;
 
 export interface RebalanceDone extends Done {
   readonly rebalance: Rebalance;
@@ -88,7 +75,10 @@ export interface TopicDone extends Done {
 export class ControllerTerm {
   readonly #options: TermOptions;
   readonly #writer: PlanWriter;
-  readonly #commands: { readonly run: () => Promise<void>; readonly fail: (error: Error) => void }[] = [];
+  readonly #changes: ChangeWriter;
+  readonly #commands: QueuedChange[] = [];
+  /** The last steps of deletions. */
+  readonly #removals: QueuedChange[] = [];
   #dirtyPartitions = new Map<string, PartitionKey>();
   #everythingDirty = true;
   #preferredDue = false;
@@ -100,13 +90,13 @@ export class ControllerTerm {
   /** Topics with reassignments that may be complete. */
   readonly #movesDue = new Set<string>();
   #isWorking = false;
-  #decisionsMs = 0;
   #ended: Error | undefined;
 
   constructor(options: TermOptions) {
     this.#options = options;
     const guard = { controllerEpochVersion: options.election.epochVersion };
     this.#writer = new PlanWriter(options.session, guard, options.logger);
+    this.#changes = new ChangeWriter(options, this.#writer);
   }
 
   get election(): Election {
@@ -128,7 +118,7 @@ export class ControllerTerm {
   end(reason: Error): void {
     if (this.#ended !== undefined) return;
     this.#ended = reason;
-    for (const command of this.#commands.splice(0)) command.fail(new FencedControllerError(reason.message));
+    this.#failCommands(reason);
     this.#options.onEnd(reason);
   }
 
@@ -155,18 +145,19 @@ export class ControllerTerm {
   }
 
   /**
-   * Plans and writes one change to the cluster. `decide` runs on the current metadata after all earlier commands have
-   * completed. With `validateOnly`, nothing is written.
+   * Plans and writes one change to the cluster. `decide` runs on metadata that includes all earlier commands. Changes
+   * that are queued together share their writes. With `validateOnly`, nothing is written.
    */
   change<Change extends TreeChange>(
     decide: (view: ClusterView, guard: ControllerGuard, isRepeat: boolean) => Change | Refusal,
     { validateOnly = false }: { readonly validateOnly?: boolean } = {},
   ): Promise<Change | Refusal> {
-    return this.#enqueue(() =>
-      this.#change((isRepeat) => {
-        const change = decide(this.#view(), this.#guard, isRepeat);
+    return this.#enqueue(
+      (image, isRepeat) => {
+        const change = decide(this.#view(image), this.#guard, isRepeat);
         return change.ok && validateOnly ? { ...change, multis: [] } : change;
-      }),
+      },
+      (result, resolve) => resolve(result),
     );
   }
 
@@ -180,32 +171,35 @@ export class ControllerTerm {
    * other topic of this name is deleted (row 100).
    */
   deleteTopic(name: string, requestId?: string, expectedId?: string): Promise<TopicDone | Refusal> {
-    return this.#enqueue(async () => {
-      const earlier = requestId === undefined ? undefined : deletedBy(this.#image, name, requestId);
-      if (earlier !== undefined) return { ok: true, topicId: earlier, replicas: [] };
+    let chosen: TopicImage | undefined;
+    const mark = (image: MetadataImage, isRepeat: boolean): (TreeChange & TopicDone) | Refusal => {
+      const earlier = requestId === undefined ? undefined : deletedBy(image, name, requestId);
+      if (earlier !== undefined) return { ok: true, topicId: earlier, replicas: [], multis: [] };
       if (!this.#options.settings.deleteTopicEnable) {
         return refuse('TOPIC_DELETION_DISABLED', 'Topic deletion is disabled (delete.topic.enable=false).');
       }
       const internal = internalTopicRefusal(name);
       if (internal !== undefined) return internal;
-      const topic = this.#image.topics.get(name);
-      if (expectedId !== undefined && topic?.id !== expectedId)
+      const current = image.topics.get(name);
+      if (!isRepeat) chosen = current;
+      if (expectedId !== undefined && chosen?.id !== expectedId)
         return refuse('UNKNOWN_TOPIC_ID', `No topic has the id ${expectedId}.`);
-      if (topic === undefined) return refuse('UNKNOWN_TOPIC_OR_PARTITION', `Topic '${name}' does not exist.`);
-      await this.#change(() => {
-        const current = this.#image.topics.get(name);
-        const isMarked = current === undefined || current.id !== topic.id || current.markedForDeletion;
-        return { ok: true, multis: isMarked ? [] : [planDeletionMark(current, requestId, this.#guard)] };
-      });
-      await this.#removeTopic(name);
-      return { ok: true, topicId: topic.id, replicas: replicasOf(topic) };
+      if (chosen === undefined) return refuse('UNKNOWN_TOPIC_OR_PARTITION', `Topic '${name}' does not exist.`);
+      const isMarked = current?.id !== chosen.id || current.markedForDeletion;
+      const multis = isMarked ? [] : [planDeletionMark(current, requestId, this.#guard)];
+      return { ok: true, topicId: chosen.id, replicas: replicasOf(chosen), multis };
+    };
+    return this.#enqueue(mark, (result, resolve, fail) => {
+      if (!result.ok) return resolve(result);
+      const { multis: _, ...done } = result;
+      this.#removals.push({ decide: (image) => this.#planRemoval(image, name), finish: () => resolve(done), fail });
     });
   }
 
   addPartitions(name: string, spec: PartitionsSpec, validateOnly: boolean): Promise<TopicDone | Refusal> {
     const decide = (view: ClusterView, _: ControllerGuard, isRepeat: boolean): (TreeChange & TopicDone) | Refusal => {
       // The partition count of `__consumer_offsets` determines which partition stores a group.
-      const topic = internalTopicRefusal(name) ?? this.#liveTopic(name);
+      const topic = internalTopicRefusal(name) ?? this.#liveTopic(view, name);
       if (!('id' in topic)) return topic;
       if (isRepeat && topic.partitions.length === spec.count) {
         return { ok: true, topicId: topic.id, replicas: replicasOf(topic), multis: [] };
@@ -217,7 +211,7 @@ export class ControllerTerm {
 
   alterTopicConfig(name: string, change: ConfigChange, validateOnly: boolean): Promise<Done | Refusal> {
     const decide = (view: ClusterView): TreeChange | Refusal => {
-      const topic = this.#liveTopic(name);
+      const topic = this.#liveTopic(view, name);
       return 'id' in topic ? planAlterTopicConfig(view, topic, change, this.#rules()) : topic;
     };
     return this.change(decide, { validateOnly });
@@ -255,22 +249,20 @@ export class ControllerTerm {
    * when `member` is no longer the registered incarnation.
    */
   controlledShutdown(member: Member): Promise<readonly PartitionKey[] | undefined> {
-    return this.#enqueue(async () => {
-      // The mark is stored in the broker's registration, so that leaders do not add the broker to the ISR again and the
-      // next controller continues the shutdown.
-      const isMarked = await this.#change(() => {
-        const broker = this.#image.brokers.get(member.brokerId);
-        if (broker?.epoch !== member.brokerEpoch) {
-          return refuse('STALE_BROKER_EPOCH', 'The broker has registered again.');
-        }
-        return { ok: true, multis: broker.stopping ? [] : [planStopping(broker, this.#guard)] };
-      });
-      if (!isMarked.ok) return undefined;
+    // The mark is stored in the broker's registration, so that leaders do not add the broker to the ISR again and the
+    // next controller continues the shutdown.
+    const mark = (image: MetadataImage): TreeChange | Refusal => {
+      const broker = image.brokers.get(member.brokerId);
+      if (broker?.epoch !== member.brokerEpoch) return refuse('STALE_BROKER_EPOCH', 'The broker has registered again.');
+      return { ok: true, multis: broker.stopping ? [] : [planStopping(broker, this.#guard)] };
+    };
+    return this.#enqueue(mark, async (marked, resolve) => {
+      if (!marked.ok) return resolve(undefined);
       this.#options.logger.info({ ...member }, 'controlled shutdown of a broker: moving its partition leadership');
       for (let attempt = 0; attempt < attemptsMax; attempt++) {
         if (await this.#decide({ kind: 'replicas-of', brokerId: member.brokerId })) break;
       }
-      return this.#leaderships(member.brokerId);
+      resolve(this.#leaderships(member.brokerId));
     });
   }
 
@@ -286,8 +278,7 @@ export class ControllerTerm {
     return { controllerEpochVersion: this.election.epochVersion };
   }
 
-  #view(): ClusterView {
-    const image = this.#image;
+  #view(image = this.#image): ClusterView {
     return {
       image,
       controllerEpoch: this.election.epoch,
@@ -304,8 +295,8 @@ export class ControllerTerm {
     return { guard: this.#guard, random, topicConfig, topicDefaults, numPartitions, defaultReplicationFactor };
   }
 
-  #liveTopic(name: string): TopicImage | Refusal {
-    const topic = this.#image.topics.get(name);
+  #liveTopic({ image }: ClusterView, name: string): TopicImage | Refusal {
+    const topic = image.topics.get(name);
     if (topic !== undefined && !topic.markedForDeletion) return topic;
     return refuse('UNKNOWN_TOPIC_OR_PARTITION', `Topic '${name}' does not exist.`);
   }
@@ -324,23 +315,28 @@ export class ControllerTerm {
     if (!this.#everythingDirty) this.#dirtyPartitions.set(`${key.topic}/${key.partition}`, key);
   }
 
-  #enqueue<Result>(command: () => Promise<Result>): Promise<Result> {
+  #enqueue<Change extends TreeChange, Result>(
+    decide: QueuedChange<Change>['decide'],
+    finish: (
+      change: Change | Refusal,
+      resolve: (result: Result) => void,
+      fail: (error: unknown) => void,
+    ) => void | Promise<void>,
+  ): Promise<Result> {
     if (this.#ended !== undefined) return Promise.reject(new FencedControllerError(this.#ended.message));
     if (this.#commands.length >= commandsMax) {
       return Promise.reject(new RangeError(`the controller already has ${commandsMax} queued changes`));
     }
-    return new Promise((resolve, reject) => {
-      const run = async (): Promise<void> => {
-        try {
-          resolve(await command());
-        } catch (error) {
-          reject(error);
-          if (error instanceof FencedControllerError) throw error;
-        }
-      };
-      this.#commands.push({ run, fail: reject });
-      this.#wake();
+    return new Promise((resolve, fail) => {
+      this.#commands.push({ decide, finish: (change: Change | Refusal) => finish(change, resolve, fail), fail });
+      // The other changes of the request are queued first.
+      queueMicrotask(() => this.#wake());
     });
+  }
+
+  #failCommands(reason: Error): void {
+    for (const command of [...this.#commands.splice(0), ...this.#removals.splice(0)])
+      command.fail(new FencedControllerError(reason.message));
   }
 
   #wake(): void {
@@ -348,35 +344,39 @@ export class ControllerTerm {
     this.#isWorking = true;
     this.#work().catch((error: unknown) => {
       this.#isWorking = false;
-      const reason = error instanceof Error ? error : new Error(String(error));
-      if (!(reason instanceof FencedControllerError)) {
-        this.#options.logger.error({ err: reason }, 'the controller failed');
-      }
-      this.end(reason);
+      this.#fail(error);
     });
+  }
+
+  #fail(error: unknown): void {
+    const reason = error instanceof Error ? error : new Error(String(error));
+    if (!(reason instanceof FencedControllerError))
+      this.#options.logger.error({ err: reason }, 'the controller failed');
+    this.end(reason);
+    this.#failCommands(reason);
   }
 
   async #work(): Promise<void> {
     for (let steps = 1; this.#ended === undefined; steps++) {
-      if (steps % commandsPerTurn === 0 || this.#decisionsMs > decisionsMsPerTurn) {
-        this.#decisionsMs = 0;
+      if (steps % stepsPerTurn === 0 || this.#changes.hasUsedTurn) {
+        this.#changes.beginTurn();
         await longWorkOf(this.#options).next();
         continue;
       }
       const scope = this.#nextScope();
       if (scope !== undefined) await this.#decide(scope);
       else if (this.#movesDue.size > 0) await this.#finishMoves();
-      else if (this.#removalsDue) await this.#removeMarked();
-      else {
-        const command = this.#commands.shift();
-        if (command !== undefined) await command.run();
-        else if (this.#absencesDue) await this.#noteAbsences();
-        else if (this.#growthDue.size > 0) await this.#growNextTopic();
-        else if (this.#rebalanceDue) await this.#advanceRebalance();
-        else break;
-      }
+      else if (this.#removals.length > 0) await this.#changes.writeFrom(this.#removals);
+      else if (this.#removalsDue) this.#queueRemovals();
+      else if (this.#commands.length > 0) await this.#changes.writeFrom(this.#commands);
+      else if (this.#absencesDue) await this.#noteAbsences();
+      else if (this.#growthDue.size > 0) await this.#growNextTopic();
+      else if (this.#rebalanceDue) await this.#advanceRebalance();
+      else break;
     }
     this.#isWorking = false;
+    // The last write may have returned changes to their queue.
+    if (this.#ended !== undefined) this.#failCommands(this.#ended);
   }
 
   #nextScope(): Scope | undefined {
@@ -440,15 +440,15 @@ export class ControllerTerm {
    * check.
    */
   async #finishMoves(): Promise<void> {
-    const names = [...this.#movesDue];
-    this.#movesDue.clear();
-    for (const name of names) {
-      await this.#change(() => {
-        const topic = this.#image.topics.get(name);
+    const queue = [...this.#movesDue].map((name) =>
+      this.#ownChange((image) => {
+        const topic = image.topics.get(name);
         const isThere = topic !== undefined && !topic.markedForDeletion;
-        return { ok: true, multis: isThere ? planCompletions(this.#view(), topic, this.#guard) : [] };
-      });
-    }
+        return { ok: true, multis: isThere ? planCompletions(this.#view(image), topic, this.#guard) : [] };
+      }),
+    );
+    this.#movesDue.clear();
+    while (queue.length > 0) await this.#changes.writeFrom(queue);
   }
 
   /** As with `#finishMoves`, each write triggers the next step. */
@@ -489,67 +489,35 @@ export class ControllerTerm {
     this.#options.logger.info({ topic: name, wanted }, 'adding the missing replicas of a topic');
   }
 
-  async #removeMarked(): Promise<void> {
+  /** Completes the deletions for which no command of this term is waiting. */
+  #queueRemovals(): void {
     this.#removalsDue = false;
-    for (const topic of [...this.#image.topics.values()]) {
-      if (topic.markedForDeletion) await this.#removeTopic(topic.name);
+    for (const { name, markedForDeletion } of this.#image.topics.values()) {
+      if (markedForDeletion) this.#removals.push(this.#ownChange((image) => this.#planRemoval(image, name)));
     }
   }
 
-  async #removeTopic(name: string): Promise<void> {
-    await this.#change(() => {
-      const topic = this.#image.topics.get(name);
-      return { ok: true, multis: topic?.markedForDeletion ? planRemoval(this.#view(), topic, this.#guard) : [] };
-    });
+  #planRemoval(image: MetadataImage, name: string): TreeChange {
+    const topic = image.topics.get(name);
+    return { ok: true, multis: topic?.markedForDeletion ? planRemoval(this.#view(image), topic, this.#guard) : [] };
   }
 
-  /** Decides and writes a change. If the cluster has changed in the meantime, decides again on the new metadata. */
-  async #change<Change extends TreeChange>(decide: (isRepeat: boolean) => Change | Refusal): Promise<Change | Refusal> {
-    let isRepeat = false;
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const startedMs = this.#options.clock.monotonicMs();
-      const change = decide(isRepeat);
-      this.#decisionsMs += this.#options.clock.monotonicMs() - startedMs;
-      if (!change.ok) return change;
-      const refused = await this.#writeAll(change.multis);
-      if (refused === undefined) return change;
-      if (refused.error.code === 'limit-exceeded') return refuse('POLICY_VIOLATION', refused.error.message);
-      isRepeat ||= refused.isRepeat;
-      await this.#catchUp(refused.path);
-    }
-    return refuse(
-      'UNKNOWN_SERVER_ERROR',
-      `the cluster changed ${attemptsMax} times while the change was being written`,
-    );
+  /** A change that the controller makes by itself. Its failure ends the term. */
+  #ownChange<Change extends TreeChange>(
+    decide: QueuedChange<Change>['decide'],
+    finish: QueuedChange<Change>['finish'] = () => {},
+  ): QueuedChange {
+    return { decide, finish, fail: (error) => this.#fail(error) };
   }
 
-  async #writeAll(multis: readonly (readonly WriteOperation[])[]): Promise<RefusedMulti | undefined> {
-    let zxid = 0;
-    for (const operations of multis) {
-      const result = await this.#writer.writeMulti(operations);
-      if (!result.ok) return { ...result, path: operations[result.error.failedIndex]?.path ?? '/' };
-      zxid = result.zxid;
-    }
-    await this.#options.publisher.waitFor(zxid);
-    return undefined;
+  /** Decides and writes one change of the controller itself, ahead of the queues. */
+  async #change<Change extends TreeChange>(decide: () => Change | Refusal): Promise<Change | Refusal> {
+    const results: (Change | Refusal)[] = [];
+    const queue = [this.#ownChange(decide, (result) => void results.push(result))];
+    while (queue.length > 0) await this.#changes.writeFrom(queue);
+    if (results[0] === undefined) throw new FencedControllerError('the controller has failed');
+    return results[0];
   }
-
-  /** Waits until the metadata includes the current state of the znode on which a write failed. */
-  async #catchUp(path: string): Promise<void> {
-    try {
-      const stat = await this.#options.session.exists(path);
-      await this.#options.publisher.waitFor(Math.max(stat?.mzxid ?? 0, stat?.pzxid ?? 0));
-    } catch (error) {
-      if (!isCoordinatorError(error)) throw error;
-      throw new FencedControllerError('the session has expired', { cause: error });
-    }
-  }
-}
-
-interface RefusedMulti {
-  readonly error: { readonly code: string; readonly message: string };
-  readonly isRepeat: boolean;
-  readonly path: string;
 }
 
 function replicasOf(topic: TopicImage): readonly (readonly number[])[] {
