@@ -13,6 +13,7 @@ import { comparePartitions, type ShareOffsetAdmin } from './share-offset-admin.t
 
 /** The limit of the brokers. */
 const jobsPerRequest = 2_000;
+const partitionsAtOnce = 32;
 const selectionOptions = ['topic', 'partition', 'offsets', 'since', ...callOptions];
 
 /** The selected jobs of one partition. */
@@ -39,22 +40,36 @@ export class DeadJobAdmin {
     mustBe(isCount(countMax) && countMax > 0, "listDeadJobs's option 'limit' must be a positive integer");
     const isJob = after === undefined || (isPartition(after) && isOffset(after.offset));
     mustBe(isJob, "listDeadJobs's option 'after' takes the last job of the previous page");
-    const jobs: DeadJob[] = [];
-    for (const scan of await this.#scans(groupId, options, limit)) {
-      const { place, deadlineMs } = scan;
-      const order = after === undefined ? 1 : comparePartitions(place, after);
-      if (order < 0) continue;
-      for await (const page of this.#pages(scan, order === 0 ? Number(after?.offset) + 1 : 0, countMax - jobs.length)) {
-        const offsets = includeRecords ? page.map(({ offset }) => offset) : [];
-        const records = await readRecordsAt(this.#cluster, place, offsets, deadlineMs);
-        for (const { offset, isExhausted, deliveryCount, diedAtMs: diedAt, hasLetter } of page) {
-          const cause = isExhausted ? 'exhausted' : 'rejected';
-          const record = records.get(offset);
-          jobs.push({ ...place, offset: BigInt(offset), cause, deliveryCount, diedAt, hasLetter, record });
-        }
-      }
+    const all = await this.#scans(groupId, options, limit);
+    const scans = all.filter(({ place }) => after === undefined || comparePartitions(place, after) >= 0);
+    const listed = async (scan: Scan, count: number): Promise<{ scan: Scan; dead: shares.DeadJob[] }> => {
+      const firstOffset = after && comparePartitions(scan.place, after) === 0 ? Number(after.offset) + 1 : 0;
+      const dead: shares.DeadJob[] = [];
+      for await (const page of this.#pages(scan, firstOffset, count)) dead.push(...page);
+      return { scan, dead };
+    };
+    const jobs: DeadJob[][] = [];
+    // The first partition may fill the page, so the number that are asked together begins with one.
+    for (let left = countMax, width = 1; left > 0 && scans.length > 0; width = Math.min(4 * width, partitionsAtOnce)) {
+      const found = await Promise.all(scans.splice(0, width).map((scan) => listed(scan, left)));
+      const described = found.map(({ scan, dead }) => {
+        const shown = dead.slice(0, left);
+        left -= shown.length;
+        return this.#describe(scan, shown, Boolean(includeRecords));
+      });
+      jobs.push(...(await Promise.all(described)));
     }
-    return jobs;
+    return jobs.flat();
+  }
+
+  async #describe(scan: Scan, dead: readonly shares.DeadJob[], includeRecords: boolean): Promise<DeadJob[]> {
+    const { place, deadlineMs } = scan;
+    const offsets = includeRecords ? dead.map(({ offset }) => offset) : [];
+    const records = await readRecordsAt(this.#cluster, place, offsets, deadlineMs);
+    return dead.map(({ offset, isExhausted, deliveryCount, diedAtMs: diedAt, hasLetter }) => {
+      const cause = isExhausted ? 'exhausted' : 'rejected';
+      return { ...place, offset: BigInt(offset), cause, deliveryCount, diedAt, hasLetter, record: records.get(offset) };
+    });
   }
 
   async retry(groupId: string, selection: DeadJobSelection, limit: TimeLimit): Promise<RetriedJobs[]> {

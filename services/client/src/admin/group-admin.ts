@@ -1,9 +1,7 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { groupMethods, type groups, shareMethods, type shares, type UnaryMethod } from '@naru/rpc';
-import { groupBy } from '@naru/runtime';
 import { abortable } from '../abortable.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { hasCoordinatorMoved } from '../cluster/coordinator-link.ts';
 import { wireOffset } from '../committed-offset.ts';
 import { type KafkaError, TopicAuthorizationError, UnsupportedVersionError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
@@ -12,6 +10,7 @@ import { checkPartitions, isListOf, isText, mustBe } from '../usage.ts';
 import type { AdminCallOptions } from './admin-options.ts';
 import { checkGroup, checkMembers, checkNames } from './admin-usage.ts';
 import { askAllCoordinators } from './all-coordinators.ts';
+import { askCoordinatorsOrThrow, type Coordinated, type ErrorFields, keyTypes } from './at-coordinators.ts';
 import type { TimeLimit } from './call-runner.ts';
 import { describedByCoordinator, describedClassic, describedShareGroup } from './group-description.ts';
 import type {
@@ -26,13 +25,7 @@ import type {
   ShareGroupDescription,
   StreamsGroupDescription,
 } from './group-results.ts';
-import { retried } from './retried.ts';
 import { commonState, describedStreamsGroup, inputsOf, withPartitions } from './streams-group-description.ts';
-
-interface ErrorFields {
-  readonly errorCode: number;
-  readonly errorMessage: string;
-}
 
 interface GroupResponse extends ErrorFields {
   readonly groupId: string;
@@ -44,9 +37,6 @@ interface Placed<Result> {
   readonly place: GroupDescription['coordinator'];
 }
 
-const groupKeyType = 0;
-/** Maximum number of groups in one request. */
-const groupsPerRequest = 1_000;
 /** Marks a commit that does not come from a member of the group. */
 const nonMember = { generationId: -1, memberId: '', groupInstanceId: '' };
 
@@ -168,7 +158,7 @@ export class GroupAdmin {
       allPartitions: partitions === undefined,
       requireStable: false,
     };
-    const { response } = await this.atCoordinator(groupId, groupMethods.offsetFetch, request, deadlineMs, (r) => r);
+    const { response } = await this.atCoordinator(groupId, groupMethods.offsetFetch, request, deadlineMs);
     const error = toError(response);
     if (error !== undefined) throw error;
     return response.offsets.map(({ topic, partition, offset, leaderEpoch, metadata }) => {
@@ -185,7 +175,7 @@ export class GroupAdmin {
     checkPartitions("alterGroupOffsets('billing', offsets)", offsets, ', offset: 5n');
     const deadlineMs = limit.deadlineMs();
     const request = { groupId, ...nonMember, offsets: offsets.map(wireOffset) };
-    const { response } = await this.atCoordinator(groupId, groupMethods.offsetCommit, request, deadlineMs, (r) => r);
+    const { response } = await this.atCoordinator(groupId, groupMethods.offsetCommit, request, deadlineMs);
     return response.offsets.map(({ topic, partition, errorCode }) => {
       return { topic, partition, error: toError({ errorCode, errorMessage: '' }, { topic, partition }) };
     });
@@ -200,7 +190,7 @@ export class GroupAdmin {
     checkPartitions("deleteGroupOffsets('billing', partitions)", partitions);
     const deadlineMs = limit.deadlineMs();
     const request = { groupId, partitions: partitions.map(({ topic, partition }) => ({ topic, partition })) };
-    const { response } = await this.atCoordinator(groupId, groupMethods.offsetDelete, request, deadlineMs, (r) => r);
+    const { response } = await this.atCoordinator(groupId, groupMethods.offsetDelete, request, deadlineMs);
     const error = toError(response);
     if (error !== undefined) throw error;
     return response.partitions.map(({ topic, partition, errorCode }) => {
@@ -232,7 +222,7 @@ export class GroupAdmin {
       return { memberId, groupInstanceId, reason: 'removed by an administrator' };
     });
     const request = { groupId, members: leaving };
-    const { response } = await this.atCoordinator(groupId, groupMethods.leaveGroup, request, deadlineMs, (r) => r);
+    const { response } = await this.atCoordinator(groupId, groupMethods.leaveGroup, request, deadlineMs);
     const error = toError(response);
     if (error !== undefined) throw error;
     return response.members.map(({ memberId, groupInstanceId, errorCode }) => {
@@ -241,87 +231,39 @@ export class GroupAdmin {
     });
   }
 
-  /**
-   * `outcomeOf` returns the top-level error of the response. The call is retried if this error indicates that the
-   * coordinator has moved or is unavailable.
-   */
-  atCoordinator<Request, Response>(
+  /** The call is retried while the coordinator has moved or is unavailable. */
+  async atCoordinator<Request, Response extends ErrorFields>(
     groupId: string,
     method: UnaryMethod<Request, Response>,
     request: Request,
     deadlineMs: number,
-    outcomeOf: (response: Response) => ErrorFields | undefined,
-  ): Promise<{ readonly response: Response; readonly coordinator: groups.Coordinator }> {
-    return retried(this.#cluster, deadlineMs, async () => {
-      const lookup = { keyType: groupKeyType, keys: [groupId] };
-      const { coordinators } = await this.#cluster.connections.callAny(
-        groupMethods.findCoordinator,
-        lookup,
-        deadlineMs,
-      );
-      const coordinator = coordinators[0] as groups.Coordinator;
-      const missing = toError(coordinator);
-      if (missing !== undefined) throw missing;
-      const response = await this.#cluster.calls.sendOnce(coordinator.nodeId, method, request, deadlineMs, (id) =>
-        hasCoordinatorMoved(this.#cluster, lookup, id),
-      );
-      const outcome = outcomeOf(response);
-      if (outcome !== undefined && isElsewhere(outcome.errorCode)) throw toError(outcome) as KafkaError;
-      return { response, coordinator };
+  ): Promise<Coordinated<Response>> {
+    const responses = await askCoordinatorsOrThrow(this.#cluster, [groupId], {
+      keyType: keyTypes.group,
+      deadlineMs,
+      ask: async (id, _, hasMoved) => [await this.#cluster.calls.sendOnce(id, method, request, deadlineMs, hasMoved)],
     });
+    return responses.get(groupId) as Coordinated<Response>;
   }
 
-  /**
-   * Returns the responses of the coordinators by group id. Each coordinator receives one request for all of its groups.
-   * Groups that have moved are requested again.
-   */
+  /** Returns the responses of the coordinators by group id. */
   async #atCoordinators<Result extends GroupResponse>(
-    groupIds: readonly string[],
+    ids: readonly string[],
     method: UnaryMethod<{ groupIds: string[] }, { groups: Result[] }>,
     deadlineMs: number,
   ): Promise<Map<string, Placed<Result>>> {
-    const responses = new Map<string, Placed<Result>>();
-    const ask = async (coordinator: groups.Coordinator, ids: string[]): Promise<KafkaError | undefined> => {
+    const responses = await askCoordinatorsOrThrow(this.#cluster, ids, {
+      keyType: keyTypes.group,
+      deadlineMs,
+      ask: async (id, groupIds, hasMoved) =>
+        (await this.#cluster.calls.sendOnce(id, method, { groupIds }, deadlineMs, hasMoved)).groups,
+    });
+    const placed = new Map<string, Placed<Result>>();
+    for (const [groupId, { response, coordinator }] of responses) {
       const { nodeId: id, host, port } = coordinator;
-      const { groups: results } = await this.#cluster.calls.sendOnce(id, method, { groupIds: ids }, deadlineMs, () =>
-        hasCoordinatorMoved(this.#cluster, { keyType: groupKeyType, keys: ids }, id),
-      );
-      let elsewhere: KafkaError | undefined;
-      for (const [i, response] of results.entries()) {
-        if (isElsewhere(response.errorCode)) elsewhere = toError(response);
-        else responses.set(ids[i] as string, { response, place: { id, host, port } });
-      }
-      return elsewhere;
-    };
-    let open = [...new Set(groupIds)];
-    while (open.length > 0) {
-      const part = open.slice(0, groupsPerRequest);
-      await retried(this.#cluster, deadlineMs, async () => {
-        const keys = part.filter((groupId) => !responses.has(groupId));
-        const lookup = { keyType: groupKeyType, keys };
-        const { coordinators } = await this.#cluster.connections.callAny(
-          groupMethods.findCoordinator,
-          lookup,
-          deadlineMs,
-        );
-        const found = coordinators.map((coordinator, i) => ({ coordinator, groupId: keys[i] as string }));
-        const known = found.filter(({ coordinator }) => coordinator.errorCode === 0);
-        const missing = found.find(({ coordinator }) => coordinator.errorCode !== 0);
-        const byNode = [...groupBy(known, ({ coordinator }) => coordinator.nodeId).values()];
-        const failures = await Promise.all(
-          byNode.map((own) =>
-            ask(
-              (own[0] as (typeof own)[0]).coordinator,
-              own.map(({ groupId }) => groupId),
-            ),
-          ),
-        );
-        const failure = missing === undefined ? failures.find((error) => error) : toError(missing.coordinator);
-        if (failure !== undefined) throw failure;
-      });
-      open = open.slice(groupsPerRequest);
+      placed.set(groupId, { response, place: { id, host, port } });
     }
-    return responses;
+    return placed;
   }
 }
 
@@ -333,14 +275,6 @@ async function unlessUnsupported<Group>(described: Promise<Group[]>): Promise<Gr
     if (error instanceof UnsupportedVersionError) return [];
     throw error;
   }
-}
-
-function isElsewhere(code: number): boolean {
-  return (
-    code === errorCodes.NOT_COORDINATOR ||
-    code === errorCodes.COORDINATOR_NOT_AVAILABLE ||
-    code === errorCodes.COORDINATOR_LOAD_IN_PROGRESS
-  );
 }
 
 export function toError(

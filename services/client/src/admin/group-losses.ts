@@ -19,7 +19,7 @@ export async function requestLosses(
   groupId: string,
   limit: TimeLimit,
 ): Promise<GroupLoss[]> {
-  const { response } = await groupAdmin.atCoordinator(groupId, method, { groupId }, limit.deadlineMs(), (r) => r);
+  const { response } = await groupAdmin.atCoordinator(groupId, method, { groupId }, limit.deadlineMs());
   const error = toError(response);
   if (error !== undefined) throw error;
   return response.losses.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));

@@ -9,19 +9,17 @@ import type {
   PartitionAt,
   PartitionRange,
   TopicDescription,
-  TopicListing,
   TopicOffsets,
 } from './admin-results.ts';
 import type { GroupOffset, GroupOffsetChange, GroupOffsetOutcome } from './group-results.ts';
-import type { Outcomes } from './outcomes.ts';
+import type { Outcomes, OutcomesWithErrors } from './outcomes.ts';
 
 /** The calls of `Admin` on which the KafkaJS calls are based. */
 export interface BasicCalls {
-  listTopics(options: AdminCallOptions): Promise<TopicListing[]>;
   describeTopics(
-    names: readonly string[],
+    names: readonly string[] | undefined,
     options: AdminCallOptions,
-  ): Promise<(TopicDescription | { readonly error: KafkaError })[]>;
+  ): OutcomesWithErrors<TopicDescription | { readonly error: KafkaError }>;
   listOffsets(
     queries: readonly (TopicPartition & { readonly spec: OffsetSpec })[],
     options: AdminCallOptions,
@@ -52,14 +50,21 @@ export class KafkaJsAdmin {
     const { topics } = request;
     const isValid = isObject(request) && (topics === undefined || isListOf(isText, topics));
     mustBe(isValid, "fetchTopicMetadata takes { topics }: fetchTopicMetadata({ topics: ['orders'] })");
-    const names = topics ?? (await this.#admin.listTopics(options)).map(({ name }) => name);
-    const described = names.length === 0 ? [] : await this.#admin.describeTopics(names, options);
+    if (topics === undefined) {
+      const all = await this.#admin.describeTopics(undefined, options).settled();
+      return { topics: all.flatMap((topic) => ('error' in topic || topic.internal ? [] : topic)) };
+    }
+    const described = topics.length === 0 ? [] : await this.#admin.describeTopics(topics, options);
     return { topics: described.map(foundOrThrow) };
   }
 
   async fetchTopicOffsets(topic: string, options: AdminCallOptions): Promise<PartitionRange[]> {
     checkTopic('fetchTopicOffsets', topic);
-    const [ends, beginnings] = [await this.#at(topic, 'latest', options), await this.#at(topic, 'earliest', options)];
+    const partitions = await this.#partitionsOf([topic], options);
+    const [ends, beginnings] = await Promise.all([
+      this.#at(partitions, 'latest', options),
+      this.#at(partitions, 'earliest', options),
+    ]);
     return ends.map(({ partition, offset }, i) => {
       const high = offset ?? 0n;
       return { partition, offset: high, high, low: beginnings[i]?.offset ?? 0n };
@@ -73,8 +78,12 @@ export class KafkaJsAdmin {
   ): Promise<PartitionAt[]> {
     checkTopic('fetchTopicOffsetsByTimestamp', topic);
     mustBe(Number.isSafeInteger(timestamp), `${timestamp} is not a time in milliseconds`);
-    const [found, ends] = [await this.#at(topic, { timestamp }, options), await this.#at(topic, 'latest', options)];
-    return found.map(({ partition, offset }, i) => ({ partition, offset: offset ?? ends[i]?.offset ?? 0n }));
+    const found = await this.#at(await this.#partitionsOf([topic], options), { timestamp }, options);
+    const older = found.filter(({ offset }) => offset === undefined);
+    const ends = new Map(
+      (await this.#at(older, 'latest', options)).map(({ partition, offset }) => [partition, offset]),
+    );
+    return found.map(({ partition, offset }) => ({ partition, offset: offset ?? ends.get(partition) ?? 0n }));
   }
 
   async fetchOffsets(
@@ -120,7 +129,7 @@ export class KafkaJsAdmin {
     const form = "resetOffsets({ groupId: 'billing', topic: 'orders', earliest: true })";
     mustBe(isOfGroupAndTopic(request), `resetOffsets is called like this: ${form}`);
     const { groupId, topic, earliest = false } = request;
-    const found = await this.#at(topic, earliest ? 'earliest' : 'latest', options);
+    const found = await this.#at(await this.#partitionsOf([topic], options), earliest ? 'earliest' : 'latest', options);
     const partitions = found.map(({ partition, offset }) => ({ partition, offset: offset ?? 0n }));
     await this.setOffsets({ groupId, topic, partitions }, options);
   }
@@ -130,10 +139,9 @@ export class KafkaJsAdmin {
     return described.flatMap(({ name, partitions }) => partitions.map(({ partition }) => ({ topic: name, partition })));
   }
 
-  async #at(topic: string, spec: OffsetSpec, options: AdminCallOptions): Promise<ListedOffset[]> {
-    const partitions = await this.#partitionsOf([topic], options);
+  #at(partitions: readonly TopicPartition[], spec: OffsetSpec, options: AdminCallOptions): Promise<ListedOffset[]> {
     return this.#admin.listOffsets(
-      partitions.map((one) => ({ ...one, spec })),
+      partitions.map(({ topic, partition }) => ({ topic, partition, spec })),
       options,
     );
   }

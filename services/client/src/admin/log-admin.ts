@@ -1,5 +1,5 @@
 import { errorCodes } from '@naru/kafka-protocol';
-import { type broker, brokerMethods } from '@naru/rpc';
+import { brokerMethods } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
 import { toBroker } from '../cluster/broker-calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -7,6 +7,7 @@ import { KafkaError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import { isCount, isListOf, isObject, isText, mustBe } from '../usage.ts';
 import { checkRecordsToDelete } from './admin-usage.ts';
+import { askLeaders } from './at-leaders.ts';
 import type { TimeLimit } from './call-runner.ts';
 import { liveBrokerIds } from './cluster-admin.ts';
 import type {
@@ -20,6 +21,8 @@ import type {
 } from './log-results.ts';
 
 const replicaBytesMax = 1_048_576;
+/** A leader waits for followers for this share of a request's time, so that one partition cannot fail the others. */
+const leaderShare = 0.8;
 
 /** Admin calls for the logs of brokers. */
 export class LogAdmin {
@@ -29,11 +32,27 @@ export class LogAdmin {
     this.#cluster = cluster;
   }
 
-  /** Sends a separate request for each partition, so that a partition without a leader does not delay the others. */
   async deleteRecords(targets: readonly RecordsToDelete[], limit: TimeLimit): Promise<DeletedRecords[]> {
     checkRecordsToDelete(targets);
     const deadlineMs = limit.deadlineMs();
-    return Promise.all(targets.map((target) => this.#deleteFrom(target, deadlineMs)));
+    const { calls, config } = this.#cluster;
+    const wanted = targets.map(({ topic, partition, beforeOffset }) => {
+      return { topic, partition, beforeOffset: Number(beforeOffset) };
+    });
+    const results = await askLeaders(this.#cluster, wanted, {
+      name: 'DeleteRecords',
+      deadlineMs,
+      ask: async (id, partitions, hasMoved) => {
+        const timeoutMs = Math.ceil(leaderShare * Math.min(limit.timeoutMs(), config['request.timeout.ms']));
+        const request = { partitions, timeoutMs };
+        return (await calls.sendOnce(id, brokerMethods.deleteRecords, request, deadlineMs, hasMoved)).partitions;
+      },
+    });
+    return results.map((result, i) => {
+      const { topic, partition } = targets[i] as RecordsToDelete;
+      if (result instanceof KafkaError) return { topic, partition, error: result, lowWatermark: undefined };
+      return { topic, partition, error: undefined, lowWatermark: BigInt(result.lowWatermark) };
+    });
   }
 
   async describeDirs(
@@ -126,37 +145,4 @@ export class LogAdmin {
       corruption: response.corruption === '' ? undefined : response.corruption,
     };
   }
-
-  async #deleteFrom({ topic, partition, beforeOffset }: RecordsToDelete, deadlineMs: number): Promise<DeletedRecords> {
-    const failed = (error: KafkaError): DeletedRecords => ({ topic, partition, error, lowWatermark: undefined });
-    try {
-      await this.#cluster.metadata.topic(topic, deadlineMs, { partitionsMin: partition + 1 });
-      const timeoutMs = Math.max(1, Math.floor(deadlineMs - this.#cluster.nowMs()));
-      const partitions = [{ topic, partition, beforeOffset: Number(beforeOffset) }];
-      const response = await this.#cluster.calls.send(
-        ({ brokers }) => brokers.get(this.#cluster.metadata.partition(topic, partition)?.leaderId ?? -1),
-        brokerMethods.deleteRecords,
-        { partitions, timeoutMs },
-        { deadlineMs, check: retriableErrorIn },
-      );
-      const [result] = response.partitions;
-      const error = result === undefined ? undefined : errorOf(result);
-      return error === undefined
-        ? { topic, partition, error, lowWatermark: BigInt(result?.lowWatermark ?? -1) }
-        : failed(error);
-    } catch (error) {
-      if (error instanceof KafkaError) return failed(error);
-      throw error;
-    }
-  }
-}
-
-/** The leader has moved, or a new leader does not know the high watermark yet. */
-function retriableErrorIn({ partitions }: broker.DeleteRecordsResponse): KafkaError | undefined {
-  const errors = partitions.map(errorOf);
-  return errors.find((error) => error?.retriable);
-}
-
-function errorOf({ topic, partition, errorCode, errorMessage }: broker.RecordsDeleted): KafkaError | undefined {
-  return errorCode === 0 ? undefined : errorFromCode(errorCode, errorMessage, { topic, partition });
 }

@@ -74,13 +74,7 @@ export class ShareOffsetAdmin {
     request: Request,
     limit: TimeLimit,
   ): Promise<shares.ShareOffsetResult[]> {
-    const { response } = await this.#groups.atCoordinator(
-      request.groupId,
-      method,
-      request,
-      limit.deadlineMs(),
-      (r) => r,
-    );
+    const { response } = await this.#groups.atCoordinator(request.groupId, method, request, limit.deadlineMs());
     const error = toError(response);
     if (error !== undefined) throw error;
     return response.results;

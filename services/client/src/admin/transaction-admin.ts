@@ -1,21 +1,20 @@
-import {
-  type broker,
-  brokerMethods,
-  groupMethods,
-  transactionMethods,
-  type transactions,
-  type UnaryMethod,
-} from '@naru/rpc';
-import type { Target } from '../cluster/broker-calls.ts';
+import { type broker, brokerMethods, transactionMethods, type transactions } from '@naru/rpc';
 import type { Cluster } from '../cluster/cluster.ts';
-import { hasCoordinatorMoved } from '../cluster/coordinator-link.ts';
 import { KafkaError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { checkPartitions, isCount, isListOf, isObject, isPartition, isText, mustBe } from '../usage.ts';
 import { askAllCoordinators } from './all-coordinators.ts';
+import {
+  askCoordinators,
+  askCoordinatorsOrThrow,
+  type Coordinated,
+  type ErrorFields,
+  keyTypes,
+} from './at-coordinators.ts';
+import { askLeaders } from './at-leaders.ts';
 import type { TimeLimit } from './call-runner.ts';
-import { retried } from './retried.ts';
+import { toError } from './conversions.ts';
 import type {
   ActiveProducer,
   PartitionProducers,
@@ -26,12 +25,6 @@ import type {
   TransactionToAbort,
 } from './transaction-results.ts';
 
-interface ErrorFields {
-  readonly errorCode: number;
-  readonly errorMessage: string;
-}
-
-const transactionKeyType = 1;
 /** Brokers require a transaction timeout. The value has no effect, because no transaction is started. */
 const timeoutOfFencingMs = 1_000;
 
@@ -70,20 +63,19 @@ export class TransactionAdmin {
     mustBe(isListOf(isText, transactionalIds), "describeTransactions takes ids: describeTransactions(['shop-1'])");
     const deadlineMs = limit.deadlineMs();
     const method = transactionMethods.describeTransactions;
-    const described = transactionalIds.map(async (transactionalId) => {
-      const request = { transactionalIds: [transactionalId] };
-      try {
-        return await this.#atCoordinator(transactionalId, method, request, deadlineMs, (response, coordinator) => {
-          const [found] = response.transactions as [transactions.DescribedTransaction];
-          throwErrorOf(found);
-          return toDescription(found, coordinator);
-        });
-      } catch (error) {
-        if (!(error instanceof KafkaError)) throw error;
-        return { ...nothingOf, transactionalId, error };
-      }
+    const results = await askCoordinators(this.#cluster, transactionalIds, {
+      keyType: keyTypes.transaction,
+      deadlineMs,
+      ask: async (id, ids, hasMoved) =>
+        (await this.#cluster.calls.sendOnce(id, method, { transactionalIds: ids }, deadlineMs, hasMoved)).transactions,
     });
-    return Promise.all(described);
+    return transactionalIds.map((transactionalId) => {
+      const result = results.get(transactionalId) as Coordinated<transactions.DescribedTransaction> | KafkaError;
+      if (result instanceof KafkaError) return { ...nothingOf, transactionalId, error: result };
+      const { response, coordinator } = result;
+      const error = toError(response.errorCode, response.errorMessage);
+      return error ? { ...nothingOf, transactionalId, error } : toDescription(response, coordinator.nodeId);
+    });
   }
 
   /** Without a broker id, the requests go to the leaders. */
@@ -94,50 +86,36 @@ export class TransactionAdmin {
   ): Promise<PartitionProducers[]> {
     checkPartitions('describeProducers', partitions);
     const deadlineMs = limit.deadlineMs();
-    const { brokerId } = options;
-    const described = partitions.map(async ({ topic, partition }) => {
-      try {
-        const target = await this.#replicaOf({ topic, partition }, brokerId, deadlineMs);
-        const request = { partitions: [{ topic, partition }] };
-        const response = await this.#cluster.calls.send(target, brokerMethods.describeProducers, request, {
-          deadlineMs,
-          check: ({ partitions: [found] }) => {
-            const error = toError(found?.errorCode ?? 0, '', { topic, partition });
-            // A retry cannot reach a different replica if the caller has named the broker.
-            return error?.retriable && brokerId === undefined ? error : undefined;
-          },
-        });
-        const [found] = response.partitions;
-        const error = toError(found?.errorCode ?? 0, '', { topic, partition });
-        return { topic, partition, error, producers: (found?.producers ?? []).map(toProducer) };
-      } catch (error) {
-        if (!(error instanceof KafkaError)) throw error;
-        return { topic, partition, error, producers: [] };
-      }
+    const places = partitions.map(({ topic, partition }) => ({ topic, partition }));
+    const method = brokerMethods.describeProducers;
+    const results = await askLeaders(this.#cluster, places, {
+      name: 'DescribeProducers',
+      deadlineMs,
+      brokerId: options.brokerId,
+      ask: async (id, own, hasMoved) =>
+        (await this.#cluster.calls.sendOnce(id, method, { partitions: own }, deadlineMs, hasMoved)).partitions,
     });
-    return Promise.all(described);
+    return results.map((result, i) => {
+      const place = places[i] as TopicPartition;
+      if (result instanceof KafkaError) return { ...place, error: result, producers: [] };
+      return { ...place, error: undefined, producers: result.producers.map(toProducer) };
+    });
   }
 
   async writeMarker(transaction: TransactionToAbort, committed: boolean, limit: TimeLimit): Promise<void> {
     checkAbort(transaction);
     const { topic, partition, producerId, producerEpoch, coordinatorEpoch = 0 } = transaction;
     const deadlineMs = limit.deadlineMs();
-    const target = await this.#replicaOf({ topic, partition }, undefined, deadlineMs);
     const producer = { id: producerId, epoch: producerEpoch };
     const marker = { topic, partition, producer, coordinatorEpoch, committed, raisesEpoch: false };
-    const errorOf = ({ results }: transactions.WriteMarkersResponse): KafkaError | undefined =>
-      toError(results[0]?.errorCode ?? 0, results[0]?.errorMessage ?? '', { topic, partition });
-    const check = (response: transactions.WriteMarkersResponse): KafkaError | undefined => {
-      const error = errorOf(response);
-      return error?.retriable ? error : undefined;
-    };
-    const request = { markers: [marker] };
-    const response = await this.#cluster.calls.send(target, transactionMethods.writeMarkers, request, {
+    const method = transactionMethods.writeMarkers;
+    const [result] = await askLeaders(this.#cluster, [marker], {
+      name: 'WriteMarkers',
       deadlineMs,
-      check,
+      ask: async (id, markers, hasMoved) =>
+        (await this.#cluster.calls.sendOnce(id, method, { markers }, deadlineMs, hasMoved)).results,
     });
-    const error = errorOf(response);
-    if (error !== undefined) throw error;
+    if (result instanceof KafkaError) throw result;
   }
 
   /** A new epoch for the transactional id fences its producers and aborts their transaction. */
@@ -146,39 +124,15 @@ export class TransactionAdmin {
     mustBe(isText(transactionalId) && transactionalId !== '', usage);
     const deadlineMs = limit.deadlineMs();
     const request = { transactionalId, transactionTimeoutMs: timeoutOfFencingMs, current: undefined };
-    return this.#atCoordinator(transactionalId, brokerMethods.initProducerId, request, deadlineMs, (response) => {
-      throwErrorOf(response);
-    });
-  }
-
-  async #replicaOf(
-    { topic, partition }: TopicPartition,
-    brokerId: number | undefined,
-    deadlineMs: number,
-  ): Promise<Target> {
-    await this.#cluster.metadata.topic(topic, deadlineMs, { partitionsMin: partition + 1 });
-    return ({ brokers }) => brokers.get(brokerId ?? this.#cluster.metadata.partition(topic, partition)?.leaderId ?? -1);
-  }
-
-  #atCoordinator<Request, Response, Result>(
-    transactionalId: string,
-    method: UnaryMethod<Request, Response>,
-    request: Request,
-    deadlineMs: number,
-    resultOf: (response: Response, coordinator: number) => Result,
-  ): Promise<Result> {
-    return retried(this.#cluster, deadlineMs, async () => {
-      const lookup = { keyType: transactionKeyType, keys: [transactionalId] };
-      const { coordinators } = await this.#cluster.connections.callAny(
-        groupMethods.findCoordinator,
-        lookup,
-        deadlineMs,
-      );
-      const [coordinator] = coordinators;
-      if (coordinator !== undefined) throwErrorOf(coordinator);
-      const nodeId = coordinator?.nodeId ?? -1;
-      const hasMoved = (): Promise<boolean> => hasCoordinatorMoved(this.#cluster, lookup, nodeId);
-      return resultOf(await this.#cluster.calls.sendOnce(nodeId, method, request, deadlineMs, hasMoved), nodeId);
+    const method = brokerMethods.initProducerId;
+    await askCoordinatorsOrThrow(this.#cluster, [transactionalId], {
+      keyType: keyTypes.transaction,
+      deadlineMs,
+      ask: async (id, _, hasMoved) => {
+        const response = await this.#cluster.calls.sendOnce(id, method, request, deadlineMs, hasMoved);
+        throwErrorOf(response);
+        return [response];
+      },
     });
   }
 }
@@ -192,10 +146,6 @@ function checkAbort(transaction: unknown): void {
     (transaction.coordinatorEpoch === undefined || isCount(transaction.coordinatorEpoch));
   const form = "{ topic: 'orders', partition: 0, producerId: 7, producerEpoch: 0, coordinatorEpoch: 0 }";
   mustBe(isValid, `abortTransaction takes a transaction in one partition: abortTransaction(${form})`);
-}
-
-function toError(code: number, message: string, where: Partial<TopicPartition> = {}): KafkaError | undefined {
-  return code === 0 ? undefined : errorFromCode(code, message, where);
 }
 
 function throwErrorOf({ errorCode, errorMessage }: ErrorFields, where: { readonly broker?: number } = {}): void {

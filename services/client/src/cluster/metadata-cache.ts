@@ -282,8 +282,9 @@ export class MetadataCache {
   #apply(response: broker.MetadataResponse): void {
     const before = this.#image;
     const next = applyMetadata(before, response);
-    const isSame = [...next.topics.values()].every((topic) => {
-      const old = before.topics.get(topic.name);
+    const isSame = response.topics.every(({ name }) => {
+      const [old, topic] = [before.topics.get(name), next.topics.get(name)];
+      if (topic === undefined) return true;
       return (
         old?.topicId === topic.topicId &&
         old.partitions.length === topic.partitions.length &&

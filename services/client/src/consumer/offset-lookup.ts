@@ -1,9 +1,9 @@
 import { type broker, brokerMethods } from '@naru/rpc';
-import { groupBy, sleep } from '@naru/runtime';
+import { sleep } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import { type KafkaError, LeaderNotAvailableError, TimeoutError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
-import { partitionKey, type TopicPartition } from '../topic-partition.ts';
+import { partitionKey, type TopicPartition, withoutRepeats } from '../topic-partition.ts';
 import type { OffsetAtTime, PartitionOffset } from './consumer-options.ts';
 
 /** Special timestamps of ListOffsets (Kafka: ListOffsetsRequest). */
@@ -41,14 +41,13 @@ export async function lookupOffsets(
 ): Promise<FoundOffset[]> {
   // Otherwise each unknown topic would wait for a metadata refresh of its own.
   for (const { topic } of queries) cluster.metadata.track(topic);
-  // A response names the partition but not the requested timestamp, so a request must contain each partition only once.
-  const groups = groupBy(queries, (query) => query.timestamp);
-  const found = new Map<number, Map<string, FoundOffset>>();
-  const lookUp = async (timestamp: number, group: readonly OffsetQuery[]): Promise<void> => {
-    found.set(timestamp, await lookupUntilFound(cluster, group, options));
+  const found = new Map<OffsetQuery, FoundOffset | undefined>();
+  const lookUp = async (part: readonly OffsetQuery[]): Promise<void> => {
+    const byPartition = await lookupUntilFound(cluster, part, options);
+    for (const query of part) found.set(query, byPartition.get(keyOf(query)));
   };
-  await Promise.all([...groups].map(([timestamp, group]) => lookUp(timestamp, group)));
-  return queries.map((query) => found.get(query.timestamp)?.get(keyOf(query)) as FoundOffset);
+  await Promise.all(withoutRepeats(queries, (query) => query).map(lookUp));
+  return queries.map((query) => found.get(query) as FoundOffset);
 }
 
 async function lookupUntilFound(
@@ -85,7 +84,8 @@ async function lookupOnce(
   const byLeader = new Map<number, broker.PartitionTimestamp[]>();
   for (const query of queries) {
     const { topic, partition, timestamp } = query;
-    await cluster.metadata.topic(topic, options.deadlineMs, { partitionsMin: partition + 1, signal: options.signal });
+    if (cluster.metadata.partition(topic, partition) === undefined)
+      await cluster.metadata.topic(topic, options.deadlineMs, { partitionsMin: partition + 1, signal: options.signal });
     const info = cluster.metadata.partition(topic, partition);
     if (info === undefined || info.leaderId < 0) {
       failure ??= new LeaderNotAvailableError(`${topic}-${partition} has no leader`, { topic, partition });

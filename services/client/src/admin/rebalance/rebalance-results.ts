@@ -158,7 +158,7 @@ export interface WaitForRebalanceOptions {
   readonly onProgress?: ((progress: RebalanceProgress) => void) | undefined;
   /** Called when the cluster does not respond. The wait continues. */
   readonly onError?: ((error: Error) => void) | undefined;
-  /** The time between two requests. Default: 500. */
+  /** The time between two requests. Without `onProgress`, the first pauses are shorter. Default: 500. */
   readonly intervalMs?: number | undefined;
   /** Ends the wait, but not the rebalance. */
   readonly signal?: AbortSignal | undefined;

@@ -30,6 +30,8 @@ import { TimeEstimate } from './time-estimate.ts';
 /** 50 MiB/s. */
 export const defaultRebalanceThrottle: number = 50 * 2 ** 20;
 
+const firstPauseMs = 10;
+
 type Status = rebalancer.RebalanceStatus;
 
 const refusalCodes: readonly number[] = [
@@ -153,7 +155,8 @@ export class Rebalancer {
   /** Resolves when no rebalance is in progress, with the last result of `progress`. It outlasts outages. */
   async wait(options: WaitForRebalanceOptions = {}): Promise<RebalanceProgress | undefined> {
     const { onProgress, onError, intervalMs = 500, signal } = options;
-    for (;;) {
+    // A short rebalance ends long before the first interval. The reports keep their pace.
+    for (let pauseMs = onProgress ? intervalMs : firstPauseMs; ; pauseMs *= 1.5) {
       try {
         const progress = await this.#progress({ signal }, onProgress !== undefined);
         if (progress !== undefined) onProgress?.(progress);
@@ -162,7 +165,7 @@ export class Rebalancer {
         if (!(error instanceof KafkaError && error.retriable)) throw error;
         onError?.(error);
       }
-      await sleep(this.#cluster.runtime.timers, intervalMs, signal);
+      await sleep(this.#cluster.runtime.timers, Math.min(pauseMs, intervalMs), signal);
     }
   }
 
