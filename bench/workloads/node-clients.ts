@@ -21,21 +21,32 @@ const program = fileURLToPath(new URL('../kafka/node-client.ts', import.meta.url
 const sdk: NodeClient = { title: 'SDK', name: 'naru', modules: import.meta.dirname };
 const writing: Task = { role: 'producer', topic: 'written', records: 400_000 };
 const reading: Task = { role: 'consumer', topic: 'read', records: 1_000_000 };
-const tasks: readonly Task[] = [
-  { ...writing, records: 1_500, callers: 1 },
-  { ...writing, records: 4_000, callers: 8 },
-  writing,
-  reading,
-];
+/** By the names for `--cases`. */
+const allTasks: Readonly<Record<string, Task>> = {
+  'one-caller': { ...writing, records: 1_500, callers: 1 },
+  callers: { ...writing, records: 4_000, callers: 8 },
+  batches: writing,
+  consumer: reading,
+};
+
+function tasksOf(cases: string | undefined): Task[] {
+  return (cases?.split(',') ?? Object.keys(allTasks)).map((name) => {
+    if (Object.hasOwn(allTasks, name)) return allTasks[name] as Task;
+    throw new Error(`node-clients has no case '${name}'; available: ${Object.keys(allTasks).join(', ')}`);
+  });
+}
 
 /** Compares the SDK's producer and consumer with other Node clients, on Naru and on Apache Kafka. */
-export async function benchNodeClients({ runs, withKafka, baseline }: LoadOptions): Promise<Figure[]> {
-  if (baseline !== undefined) return besideBaseline(runs, baseline);
+export async function benchNodeClients(
+  options: LoadOptions & { readonly cases?: string | undefined },
+): Promise<Figure[]> {
+  const { runs, withKafka, baseline } = options;
+  const tasks = tasksOf(options.cases);
+  if (baseline !== undefined) return besideBaseline(tasks, runs, baseline);
   const figures: Figure[] = [];
   try {
     const kafkaJs = await npmPackages('kafkajs', ['kafkajs', 'kafkajs-snappy']);
     const platformatic = await npmPackages('platformatic', ['@platformatic/kafka@2', 'lz4-napi', 'snappy']);
-    // The SDK runs first in each round, so that it does not profit from brokers that the others have warmed up.
     const clients = [
       sdk,
       { title: 'KafkaJS', name: 'kafkajs', modules: kafkaJs },
@@ -43,7 +54,7 @@ export async function benchNodeClients({ runs, withKafka, baseline }: LoadOption
       ...(await confluentIfAvailable()),
     ];
     const compare = async (system: string, start: () => Promise<Cluster>, producerAim: number): Promise<void> => {
-      const rates = await measure(start, clients, runs);
+      const rates = await measure(start, clients, tasks, runs);
       for (const [i, task] of tasks.entries())
         figures.push(figureOf(task, system, task === writing ? producerAim : 1.25, clients, rates[i] ?? []));
     };
@@ -56,9 +67,9 @@ export async function benchNodeClients({ runs, withKafka, baseline }: LoadOption
   return figures;
 }
 
-async function besideBaseline(runs: number, checkout: string): Promise<Figure[]> {
+async function besideBaseline(tasks: readonly Task[], runs: number, checkout: string): Promise<Figure[]> {
   const clients = [sdk, { ...sdk, title: 'baseline', modules: resolve(checkout) }];
-  const rates = await measure(startLocalCluster, clients, runs);
+  const rates = await measure(startLocalCluster, clients, tasks, runs);
   return tasks.map((task, i) => figureOf(task, 'Naru', 0.95, clients, rates[i] ?? []));
 }
 
@@ -97,6 +108,7 @@ function figureOf(
 async function measure(
   start: () => Promise<Cluster>,
   clients: readonly NodeClient[],
+  tasks: readonly Task[],
   runs: number,
 ): Promise<number[][]> {
   await using cluster = await start();
@@ -108,10 +120,10 @@ async function measure(
   await client.producer().sendMany([0, 1, 2].map((partition) => ({ topic: writing.topic, partition, value: '' })));
   const children = clients.map(({ name, modules }) => fork(program, [name, modules, bootstrapServers]));
   try {
-    await rateOf(children[0] as ChildProcess, { ...reading, role: 'producer' });
+    if (tasks.includes(reading)) await rateOf(children[0] as ChildProcess, { ...reading, role: 'producer' });
     return await Array.fromAsync(tasks, async (task) => {
       const round = async (): Promise<number[]> => {
-        const rates = await Array.fromAsync(children, (child) => rateOf(child, task));
+        const rates = await ratesOf(children, task);
         console.error(`  ${task.role}, ${task.records} records: ${rates.map(Math.round).join(', ')} records/s`);
         return rates;
       };
@@ -121,6 +133,23 @@ async function measure(
   } finally {
     for (const child of children) child.kill();
   }
+}
+
+/**
+ * One caller leaves the brokers' compilers busy for many rounds, which would favour the client that runs last. Its
+ * clients therefore take short turns. In the other tasks the SDK runs first, so that it does not profit from the order.
+ */
+async function ratesOf(children: readonly ChildProcess[], task: Task): Promise<number[]> {
+  const turns = task.callers === 1 ? 15 : 1;
+  const part = { ...task, records: task.records / turns };
+  const seconds = children.map(() => 0);
+  for (let turn = 0; turn < turns; turn++) {
+    for (const step of children.keys()) {
+      const i = (turn + step) % children.length;
+      seconds[i] = (seconds[i] as number) + part.records / (await rateOf(children[i] as ChildProcess, part));
+    }
+  }
+  return seconds.map((total) => task.records / total);
 }
 
 function rateOf(child: ChildProcess, task: Task): Promise<number> {
