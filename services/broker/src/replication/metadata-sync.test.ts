@@ -7,7 +7,7 @@ import { MetadataSync } from './metadata-sync.ts';
 import type { PeerChannels } from './peer-channels.ts';
 import { ReplicaWorld } from './testing/replica-world.ts';
 
-const [running, dead, older] = [2, 3, 4];
+const [running, dead, older, frozen] = [2, 3, 4, 5];
 
 let world: ReplicaWorld;
 let sync: MetadataSync;
@@ -23,6 +23,7 @@ beforeEach(() => {
     asked.push(brokerId);
     if (brokerId === dead) throw new RpcError('unavailable', 'dead');
     if (brokerId === older) throw new RpcError('unimplemented', 'AwaitMetadata');
+    if (brokerId === frozen) await new Promise(() => {});
     return { zxid: 1 };
   };
   sync = new MetadataSync({
@@ -45,15 +46,44 @@ async function completeRead(index: number, hasSession = true): Promise<void> {
   await world.simulation.runFor(1);
 }
 
-test('callers of one turn share a read, and a later one receives the next', async () => {
+test('callers of one turn share their queries, and healthy brokers need no read', async () => {
   call('a', [running]);
-  call('b', [dead]);
+  call('b', [running]);
   await world.simulation.runFor(1);
   call('late', [running]);
+  await world.simulation.runFor(100);
+  expect([results, asked, reads.length]).toEqual([{ a: true, b: true, late: true }, [running, running], 0]);
+});
+
+test('a dead broker makes the callers share a read at once, and a later one receives the next', async () => {
+  call('a', [dead]);
+  call('b', [running, dead]);
+  await world.simulation.runFor(1);
+  call('late', [dead]);
   await completeRead(0);
   expect(results).toEqual({ a: true, b: true });
   await completeRead(1);
-  expect([results.late, reads.length, asked]).toEqual([true, 2, []]);
+  expect([results.late, reads.length]).toEqual([true, 2]);
+});
+
+test('a frozen broker delays only the first round', async () => {
+  call('first', [frozen]);
+  await world.simulation.runFor(60);
+  await completeRead(0);
+  call('second', [frozen]);
+  await world.simulation.runFor(1);
+  await completeRead(1);
+  expect([results, asked]).toEqual([{ first: true, second: true }, [frozen]]);
+});
+
+test('a read comes first for many brokers, and for a caller that can do without some', async () => {
+  call('many', [10, 11, 12, 13, 14, 15, 16]);
+  await world.simulation.runFor(1);
+  await completeRead(0);
+  const some = sync.catchUpWith([running], async () => true);
+  await world.simulation.runFor(1);
+  await completeRead(1);
+  expect([results.many, await some, asked]).toEqual([true, true, []]);
 });
 
 test('without the coordinators a caller depends only on its own brokers, and reads do not pile up', async () => {
@@ -63,18 +93,18 @@ test('without the coordinators a caller depends only on its own brokers, and rea
   expect(results).toEqual({ a: true });
   await world.simulation.runFor(1_000);
   call('c', [running]);
+  call('d', [dead]);
   await world.simulation.runFor(5);
-  expect(results).toEqual({ a: true, b: false, c: true });
-  expect([reads.length, asked]).toEqual([1, [running, dead, running]]);
+  expect([results, reads.length]).toEqual([{ a: true, b: false, c: true }, 1]);
 });
 
 test('a slow read does not count for a round that started after it', async () => {
-  call('a', [running]);
-  await world.simulation.runFor(100);
+  call('a', [frozen]);
+  await world.simulation.runFor(1_100);
   call('late', [dead]);
   await world.simulation.runFor(1);
   await completeRead(0);
-  expect(results).toEqual({ a: true });
+  expect(results).toEqual({ a: false });
   await completeRead(1);
   expect(results.late).toBe(true);
 });
@@ -97,12 +127,12 @@ test('an expired session confirms nothing', async () => {
   expect(results).toEqual({ a: false });
 });
 
-test('close completes all callers and sends no request', async () => {
-  call('asking', [running]);
+test('close completes all callers and sends no further request', async () => {
+  call('asking', [frozen]);
   await world.simulation.runFor(1);
   call('waiting', [running]);
   sync.close();
   call('after', [running]);
   await world.simulation.runFor(100);
-  expect([results, asked]).toEqual([{ asking: false, waiting: false, after: false }, []]);
+  expect([results, asked]).toEqual([{ asking: false, waiting: false, after: false }, [frozen]]);
 });

@@ -12,8 +12,10 @@ export interface MetadataSyncOptions {
   readonly turnEnd: TurnEnd;
 }
 
-/** The other brokers are queried only if the coordinators have not responded within this time. */
-const coordinatorsMsMax = 50;
+/** The second source is queried only if the first has not responded within this time. */
+const firstSourceMsMax = 50;
+/** A read from the coordinators needs a round of Raft, which costs more than queries to this many brokers. */
+const cheaperBrokersMax = 6;
 const roundMsMax = 1_000;
 
 /** Decides whether the caller can do without the brokers that have not responded, or that have later metadata. */
@@ -28,13 +30,15 @@ interface Caller {
 /** Callers that share the same requests. All of them called before the first request was sent. */
 interface Round {
   readonly callers: Set<Caller>;
-  readonly timers: readonly Timer[];
+  readonly brokerIds: ReadonlySet<number>;
+  readonly timers: Timer[];
+  wantsRead: boolean;
 }
 
 /**
- * Ensures that this broker's metadata is at least as recent as the metadata of some other brokers. One read from the
- * coordinators ensures this for all brokers. If the coordinators are unavailable, the brokers are asked for their
- * metadata position. The protocol does not depend on clocks.
+ * Ensures that this broker's metadata is at least as recent as the metadata of some other brokers. Either of two
+ * sources ensures this: one read from the coordinators, or the metadata position of each of these brokers. A round
+ * begins with the cheaper source, and adds the other if that one fails or is slow. The protocol does not depend on clocks.
  */
 export class MetadataSync {
   readonly #options: MetadataSyncOptions;
@@ -44,6 +48,8 @@ export class MetadataSync {
    * Only one read runs at a time, because reads would accumulate in the session while the coordinators are unavailable.
    */
   #isReading = false;
+  /** The brokers with a query that is still open. */
+  readonly #silent = new Set<number>();
   #isClosed = false;
 
   constructor(options: MetadataSyncOptions) {
@@ -76,30 +82,45 @@ export class MetadataSync {
   readonly #startRound = (): void => {
     if (this.#round !== undefined || this.#nextCallers.length === 0) return;
     const { timers } = this.#options;
-    const round: Round = {
-      callers: new Set(this.#nextCallers.splice(0)),
-      timers: [
-        timers.after(this.#isReading ? 0 : coordinatorsMsMax, () => this.#queryBrokers(round)),
-        timers.after(roundMsMax, () => this.#settleAll(round, false)),
-      ],
-    };
+    const callers = this.#nextCallers.splice(0);
+    const brokerIds = new Set(callers.flatMap((caller) => caller.brokerIds));
+    const round: Round = { callers: new Set(callers), brokerIds, timers: [], wantsRead: false };
     this.#round = round;
-    if (!this.#isReading) void this.#queryCoordinators(round);
+    // A caller that can do without some brokers would not wait for the one with the latest metadata.
+    const startsWithBrokers =
+      brokerIds.size <= cheaperBrokersMax &&
+      !callers.some((caller) => caller.isEnough || caller.brokerIds.some((id) => this.#silent.has(id)));
+    const [read, query] = [() => this.#read(round), () => this.#queryBrokers(round)];
+    const [first, second] = startsWithBrokers ? [query, read] : [read, query];
+    round.timers.push(
+      timers.after(this.#isReading && first === read ? 0 : firstSourceMsMax, second),
+      timers.after(roundMsMax, () => this.#settleAll(round, false)),
+    );
+    first();
   };
+
+  #read(round: Round): void {
+    if (round.wantsRead) return;
+    round.wantsRead = true;
+    if (!this.#isReading && this.#round === round) void this.#queryCoordinators(round);
+  }
 
   async #queryCoordinators(round: Round): Promise<void> {
     this.#isReading = true;
     if (await this.#options.membership.catchUp()) this.#settleAll(round, true);
     this.#isReading = false;
     // A round that started during the read needs its own read (row 28).
-    if (this.#round !== undefined && this.#round !== round) void this.#queryCoordinators(this.#round);
+    if (this.#round?.wantsRead && this.#round !== round) void this.#queryCoordinators(this.#round);
   }
 
   #queryBrokers(round: Round): void {
-    const missing = new Set([...round.callers].flatMap(({ brokerIds }) => brokerIds));
+    const missing = new Set(round.brokerIds);
     for (const brokerId of missing) {
+      this.#silent.add(brokerId);
       void this.#queryBroker(brokerId).then((hasCaughtUp) => {
+        this.#silent.delete(brokerId);
         if (hasCaughtUp) missing.delete(brokerId);
+        else this.#read(round);
         for (const caller of round.callers) {
           if (!caller.brokerIds.some((id) => missing.has(id))) this.#settle(round, caller, true);
           else {
