@@ -62,6 +62,34 @@ const settings: ApiCase = { input: items('topics'), values: { validateOnly: fals
 const queue = { groupId: 'queue-0' };
 const shareSession = { ...queue, shareSessionEpoch: 0, maxWaitMs: 0, maxRecords: 500, batchSize: 500 };
 
+interface Acquired {
+  readonly partitionIndex: number;
+  readonly acquiredRecords: readonly { readonly firstOffset: number; readonly lastOffset: number }[];
+}
+
+/** Acquires a new job in each partition, and returns the values that accept them. */
+async function acquireJobs(call: Call, size: number): Promise<Values> {
+  const acquired = new Map<number, object[]>();
+  for (let shareSessionEpoch = 0; shareSessionEpoch < 1_000; shareSessionEpoch++) {
+    // A share partition begins at the end of its log when it is first fetched.
+    if (shareSessionEpoch % 10 === 0) await call('Produce', { acks: -1 }, inPartitions(size));
+    const values = { ...shareSession, shareSessionEpoch, maxWaitMs: 20, maxRecords: 100_000 };
+    const { responses } = await call<{ responses: { partitions: Acquired[] }[] }>(
+      'ShareFetch',
+      values,
+      inPartitions(size),
+    );
+    for (const { partitionIndex, acquiredRecords } of responses[0]?.partitions ?? []) {
+      const batches = acquiredRecords.map((one) => ({ ...one, acknowledgeTypes: [1] }));
+      if (batches.length > 0) acquired.set(partitionIndex, [...(acquired.get(partitionIndex) ?? []), ...batches]);
+    }
+    if (acquired.size < size) continue;
+    const partitions = Array.from(acquired, ([partitionIndex, batches]) => ({ partitionIndex, batches }));
+    return { ...queue, shareSessionEpoch: shareSessionEpoch + 1, partitions };
+  }
+  throw new Error('the partitions have no jobs');
+}
+
 const reads: Record<string, ApiCase | ApiCase[]> = {
   ...all('ApiVersions DescribeCluster ListGroups ListTransactions DescribeAcls DescribeClientQuotas', {}),
   ...all('ListConfigResources DescribeConditions DescribeRebalance DescribeSchedules ListSchedules', {}),
@@ -120,11 +148,7 @@ const groups: Record<string, ApiCase> = {
 
 const queues: Record<string, ApiCase> = {
   ShareFetch: { input: partitions, values: shareSession },
-  ShareAcknowledge: {
-    input: partitions,
-    values: { ...queue, shareSessionEpoch: 1 },
-    prepare: (call, size) => call('ShareFetch', shareSession, inPartitions(size)).then(() => ({})),
-  },
+  ShareAcknowledge: { input: ['partitions', /^$/, partitions[2]], prepare: acquireJobs },
   ...all('ListDeadJobs RetryDeadJobs', {}),
   ListBlockedKeys: { input: partitions },
   AlterShareGroupOffsets: { input: partitions },
