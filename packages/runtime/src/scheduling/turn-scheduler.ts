@@ -132,6 +132,11 @@ export class TurnScheduler {
     });
   }
 
+  /** Like `run`, for work that cannot be divided. */
+  step<Result>(work: () => Result): Promise<Result> {
+    return this.run({ next: () => ({ done: true, value: work() }) });
+  }
+
   /** Visits each item in a step of its own. A `Map` or a `Set` may change meanwhile, as during any iteration. */
   each<Item>(items: Iterable<Item>, visit: (item: Item) => void): Promise<void> {
     return this.run(visits(items, visit));

@@ -1,5 +1,14 @@
 import { batchLayout, readInt32 } from '@naru/record';
-import { assert, type Disk, type DiskError, isDiskShortage, type Random, type Slots, type Timers } from '@naru/runtime';
+import {
+  assert,
+  type Disk,
+  type DiskError,
+  isDiskShortage,
+  longWorkOf,
+  type Random,
+  type Slots,
+  type Timers,
+} from '@naru/runtime';
 import { currentPath } from './directories/movable-directory.ts';
 import type { ScanBudget } from './earlier/understated-batches.ts';
 import type { ManifestEntry } from './files/log-manifest.ts';
@@ -404,7 +413,8 @@ export class PartitionLog {
   }
 
   #search(budget: ScanBudget | undefined): TimestampSearch {
-    const parts = { bounds: this.#bounds, segments: this.#segments, health: this.#health };
+    const scheduler = longWorkOf(this.#options);
+    const parts = { bounds: this.#bounds, segments: this.#segments, health: this.#health, scheduler };
     return new TimestampSearch(parts, this.#reader, this.config, budget);
   }
 

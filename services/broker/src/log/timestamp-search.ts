@@ -1,5 +1,5 @@
 import { DecodeBudget, readBatchHeader } from '@naru/record';
-import { releaseAll } from '@naru/runtime';
+import { releaseAll, type TurnScheduler } from '@naru/runtime';
 import { type ScanBudget, UnderstatedSearch } from './earlier/understated-batches.ts';
 import type { LogConfig } from './log-config.ts';
 import { StorageError } from './log-errors.ts';
@@ -9,21 +9,23 @@ import { largestTimestamp } from './segment/batch-lookup.ts';
 import type { Segment } from './segment/segment.ts';
 import { decodeMaxTimestamp, findTimestamp, readBatches } from './segment/segment-reader.ts';
 
+type Parts = Pick<LogReaderParts, 'bounds' | 'segments' | 'health'> & { readonly scheduler: TurnScheduler };
+
 /** One search by time in the segments of a log. The methods throw `StorageError`. */
 export class TimestampSearch {
-  readonly #parts: Pick<LogReaderParts, 'bounds' | 'segments' | 'health'>;
+  readonly #parts: Parts;
   readonly #reader: LogReader;
   readonly #understated: UnderstatedSearch;
 
-  constructor(
-    parts: Pick<LogReaderParts, 'bounds' | 'segments' | 'health'>,
-    reader: LogReader,
-    config: LogConfig,
-    budget: ScanBudget | undefined,
-  ) {
+  constructor(parts: Parts, reader: LogReader, config: LogConfig, budget: ScanBudget | undefined) {
     this.#parts = parts;
     this.#reader = reader;
-    this.#understated = new UnderstatedSearch(parts.bounds, config['message.timestamp.after.max.ms'], budget);
+    this.#understated = new UnderstatedSearch(
+      parts.bounds,
+      config['message.timestamp.after.max.ms'],
+      parts.scheduler,
+      budget,
+    );
   }
 
   /** The first record whose timestamp is at least `timestampMs`; undefined when there is none. */
@@ -86,7 +88,8 @@ export class TimestampSearch {
     const fromOffset = this.#parts.bounds.logStartOffset;
     const start = Math.max(fromOffset, Math.min(times.offsetFor(timestampMs), unscannedFrom ?? segment.nextOffset));
     const target = { timestampMs, fromOffset };
-    return this.#understated.first(segment, target, mayMatch ? await findTimestamp(segment, target, start) : undefined);
+    const indexed = mayMatch ? await findTimestamp(segment, target, start, this.#parts.scheduler) : undefined;
+    return this.#understated.first(segment, target, indexed);
   }
 
   #hasRecords(segment: Segment): boolean {

@@ -1,6 +1,6 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
-import type { TurnScheduler } from '@naru/runtime';
+import { sliceItems, type TurnScheduler } from '@naru/runtime';
 import { ScanBudget } from '../log/earlier/understated-batches.ts';
 import { StorageError } from '../log/log-errors.ts';
 import { codeOf } from '../replication/error-codes.ts';
@@ -32,6 +32,7 @@ const debuggingReplicaId = -2;
 
 /** Maximum number of timestamp searches per partition in one request. Each search may decompress a batch. */
 const searchesMax = 16;
+const concurrentSearches = 32;
 
 type KafkaRequest = RequestOf<typeof apis.listOffsets>;
 type KafkaResponse = ResponseOf<typeof apis.listOffsets>;
@@ -80,11 +81,10 @@ export class ListOffsetsHandler {
   readonly handle = async (request: broker.ListOffsetsRequest): Promise<broker.ListOffsetsResponse> => {
     const isolation = isolationOf(request);
     const searches = new Searches(this.#scheduler, new ScanBudget(this.#scannedBytesMax));
-    return {
-      partitions: await this.#scheduler.map(request.partitions, (requested) =>
-        this.#offsetOf(requested, isolation, searches),
-      ),
-    };
+    const start = (requested: broker.PartitionTimestamp): Promise<broker.PartitionOffset> =>
+      this.#offsetOf(requested, isolation, searches);
+    // The partitions of a slice share one confirmation.
+    return { partitions: await this.#scheduler.map(request.partitions, start, sliceItems) };
   };
 
   #offsetOf(
@@ -111,23 +111,29 @@ export class ListOffsetsHandler {
   ): Promise<broker.PartitionOffset> {
     const found = this.#replicas.find(requested.topic, '', requested.partition);
     if (found.kind !== 'partition') return resultOf(requested, codeOf[found.kind]);
-    const check = found.partition.checkLeader(requested.currentLeaderEpoch);
+    const { partition } = found;
+    const check = partition.checkLeader(requested.currentLeaderEpoch);
     if (check !== 'leader') return resultOf(requested, codeOf[check]);
-    const { logEndOffset } = found.partition.log;
-    const { leaderEpoch } = found.partition;
-    if (requested.timestamp === earliestLocal) return lookUp(requested, found.partition, isolation);
-    if (requested.timestamp !== earliest && !(await this.#leaders.confirm(found.partition))) {
+    const { leaderEpoch, log } = partition;
+    const { logEndOffset } = log;
+    const { timestamp } = requested;
+    if (timestamp === earliestLocal) return lookUp(requested, partition, isolation);
+    if (timestamp !== earliest && !(await this.#leaders.confirm(partition))) {
       return resultOf(requested, codeOf['not-leader']);
     }
     try {
       // A client must find a record below the latest offset as soon as the record was acknowledged, even if a single
       // replica acknowledges it before the disk does.
-      await found.partition.acknowledgedIsCommitted();
-      const { partition } = found;
-      if (requested.timestamp === earliest || requested.timestamp === latest) {
-        const result = await lookUp(requested, partition, isolation);
-        if (partition.leaderEpoch !== leaderEpoch) return result;
-        return { ...result, offset: Math.min(result.offset, Math.max(logEndOffset, partition.logStartOffset)) };
+      const committing = partition.acknowledgedIsCommitted();
+      if (committing !== undefined) await committing;
+      if (timestamp === earliest || timestamp === latest) {
+        const result =
+          timestamp === latest
+            ? latestOf(requested, partition, isolation)
+            : await lookUp(requested, partition, isolation);
+        if (partition.leaderEpoch === leaderEpoch)
+          result.offset = Math.min(result.offset, Math.max(logEndOffset, partition.logStartOffset));
+        return result;
       }
       if (!searches.admits(partition)) return tooManySearches(requested);
       return await searches.add(async () =>
@@ -142,12 +148,13 @@ export class ListOffsetsHandler {
   }
 }
 
-/** The timestamp searches of one request. They run sequentially, each in a separate turn of the event loop. */
+/** The timestamp searches of one request. Several run at a time, and each such slice begins in its own turn. */
 class Searches {
   readonly budget: ScanBudget;
   readonly #scheduler: TurnScheduler;
   readonly #counts = new Map<Partition, number>();
-  #last: Promise<unknown> | undefined;
+  readonly #slice: Promise<unknown>[] = [];
+  #turn: Promise<void> = Promise.resolve();
 
   constructor(scheduler: TurnScheduler, budget: ScanBudget) {
     this.budget = budget;
@@ -161,9 +168,10 @@ class Searches {
   }
 
   add<Found>(search: () => Promise<Found>): Promise<Found> {
-    const turn = (): Promise<void> => this.#scheduler.next();
-    const found = this.#last === undefined ? search() : this.#last.then(turn, turn).then(search);
-    this.#last = found;
+    if (this.#slice.length === concurrentSearches)
+      this.#turn = Promise.allSettled(this.#slice.splice(0)).then(() => this.#scheduler.next());
+    const found = this.#turn.then(search);
+    this.#slice.push(found);
     return found;
   }
 }
@@ -171,6 +179,15 @@ class Searches {
 function tooManySearches(requested: broker.PartitionTimestamp): broker.PartitionOffset {
   const errorMessage = `A request can search a partition for at most ${searchesMax} timestamps. Split the request.`;
   return { ...resultOf(requested, errorCodes.INVALID_REQUEST), errorMessage };
+}
+
+function latestOf(
+  requested: broker.PartitionTimestamp,
+  partition: Partition,
+  isolation: Isolation,
+): broker.PartitionOffset {
+  if (!partition.state.knowsLatestOffset) return resultOf(requested, codeOf['offset-not-available']);
+  return resultOf(requested, errorCodes.NONE, partition.endFor(isolation), partition.leaderEpoch);
 }
 
 async function lookUp(
@@ -182,11 +199,8 @@ async function lookUp(
   const { retained } = partition;
   const { knowsLatestOffset } = partition.state;
   const found = resultOf(requested, errorCodes.NONE);
-  const at = async (offset: number): Promise<broker.PartitionOffset> => ({
-    ...found,
-    offset,
-    leaderEpoch: await retained.epochOf(offset),
-  });
+  const at = async (offset: number): Promise<broker.PartitionOffset> =>
+    resultOf(requested, errorCodes.NONE, offset, await retained.epochOf(offset));
   switch (requested.timestamp) {
     case earliest:
       return at(partition.logStartOffset);
@@ -198,9 +212,6 @@ async function lookUp(
       const offset = Math.max((await retained.savedEnd()) ?? Number.POSITIVE_INFINITY, partition.logStartOffset);
       return offset < partition.highWatermark ? at(offset) : found;
     }
-    case latest:
-      if (!knowsLatestOffset) return resultOf(requested, codeOf['offset-not-available']);
-      return { ...found, offset: partition.endFor(isolation), leaderEpoch: partition.leaderEpoch };
     default: {
       const record =
         requested.timestamp === maxTimestamp
@@ -208,23 +219,21 @@ async function lookUp(
           : await retained.offsetForTimestamp(requested.timestamp, budget);
       if (record === undefined) return found;
       if (record.offset < partition.endFor(isolation)) {
-        return { ...found, offset: record.offset, timestamp: record.timestampMs, leaderEpoch: record.leaderEpoch };
+        return resultOf(requested, errorCodes.NONE, record.offset, record.leaderEpoch, record.timestampMs);
       }
       return knowsLatestOffset ? found : resultOf(requested, codeOf['offset-not-available']);
     }
   }
 }
 
-function resultOf(requested: broker.PartitionTimestamp, errorCode: number): broker.PartitionOffset {
-  return {
-    topic: requested.topic,
-    partition: requested.partition,
-    errorCode,
-    errorMessage: '',
-    offset: unknown,
-    timestamp: unknown,
-    leaderEpoch: unknown,
-  };
+function resultOf(
+  { topic, partition }: broker.PartitionTimestamp,
+  errorCode: number,
+  offset = unknown,
+  leaderEpoch = unknown,
+  timestamp = unknown,
+): broker.PartitionOffset {
+  return { topic, partition, errorCode, errorMessage: '', offset, timestamp, leaderEpoch };
 }
 
 async function translate(deps: KafkaDependencies, request: KafkaRequest, caller: KafkaCaller): Promise<KafkaResponse> {
@@ -275,9 +284,5 @@ async function ofOwnLog(
   const { partition } = found;
   if ([earliest, earliestLocal].includes(requested.timestamp)) return lookUp(requested, partition, 'read_uncommitted');
   if (requested.timestamp !== latest) return result;
-  return {
-    ...resultOf(requested, errorCodes.NONE),
-    offset: partition.log.logEndOffset,
-    leaderEpoch: partition.leaderEpoch,
-  };
+  return resultOf(requested, errorCodes.NONE, partition.log.logEndOffset, partition.leaderEpoch);
 }

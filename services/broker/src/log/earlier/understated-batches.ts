@@ -4,7 +4,7 @@
  * compare their bytes, so searches and retention look for these batches here. The results are kept only in memory.
  */
 import { batchesOf, batchHeaderBytes, DecodeBudget, understatesTimestamp } from '@naru/record';
-import { releaseAll } from '@naru/runtime';
+import { releaseAll, type TurnScheduler } from '@naru/runtime';
 import type { LogBounds } from '../log-bounds.ts';
 import type { DamagedBatch, TimestampOffset } from '../log-types.ts';
 import { scanBatches } from '../segment/batch-scan.ts';
@@ -82,9 +82,16 @@ const indexes = new WeakMap<Segment, { readonly index: UnderstatedIndex; readonl
 export class UnderstatedSearch {
   readonly #bounds: Readonly<LogBounds>;
   readonly #aheadMsMax: number;
+  readonly #scheduler: TurnScheduler;
   readonly #budget: ScanBudget;
 
-  constructor(bounds: Readonly<LogBounds>, aheadMsMax: number, budget: ScanBudget = new ScanBudget()) {
+  constructor(
+    bounds: Readonly<LogBounds>,
+    aheadMsMax: number,
+    scheduler: TurnScheduler,
+    budget: ScanBudget = new ScanBudget(),
+  ) {
+    this.#scheduler = scheduler;
     this.#bounds = bounds;
     this.#aheadMsMax = aheadMsMax;
     this.#budget = budget;
@@ -112,7 +119,7 @@ export class UnderstatedSearch {
     if (!(await hasUnderstatedBatches(segment, this.#budget))) return undefined;
     const { truncations } = this.#bounds;
     if (indexes.get(segment)?.truncations !== truncations)
-      indexes.set(segment, { index: new UnderstatedIndex(segment), truncations });
+      indexes.set(segment, { index: new UnderstatedIndex(segment, this.#scheduler), truncations });
     return indexes.get(segment)?.index;
   }
 }
@@ -122,12 +129,14 @@ class UnderstatedIndex {
   /** Of the batches that were read so far. */
   maxTimestampMs = -1;
   readonly #segment: Segment;
+  readonly #scheduler: TurnScheduler;
   /** An entry has the first offset of a step, and the smallest timestamp that no earlier step has reached. */
   readonly #times: TimeIndex;
   #nextOffset: number;
   #step: Promise<DamagedBatch | undefined> | undefined;
 
-  constructor(segment: Segment) {
+  constructor(segment: Segment, scheduler: TurnScheduler) {
+    this.#scheduler = scheduler;
     this.#segment = segment;
     this.#times = new TimeIndex(segment.baseOffset);
     this.#nextOffset = segment.baseOffset;
@@ -151,7 +160,8 @@ class UnderstatedIndex {
     const damaged = await this.extendTo(timestampMs);
     if (damaged !== undefined || this.maxTimestampMs < timestampMs) return damaged;
     const start = Math.max(fromOffset, this.#times.offsetFor(timestampMs));
-    return findTimestamp(this.#segment, { timestampMs, fromOffset: start, alsoDecodes: understatesTimestamp }, start);
+    const target = { timestampMs, fromOffset: start, alsoDecodes: understatesTimestamp };
+    return findTimestamp(this.#segment, target, start, this.#scheduler);
   }
 
   async #readStep(): Promise<DamagedBatch | undefined> {

@@ -11,7 +11,7 @@ import {
   summarizeRecords,
   validateBatch,
 } from '@naru/record';
-import { releaseAll, releaseBytes, takeBytes } from '@naru/runtime';
+import { releaseBytes, type TurnScheduler, takeBytes } from '@naru/runtime';
 import type { DamagedBatch, FetchedBatches, LogDamage, TimestampOffset } from '../log-types.ts';
 import { discontinuity, storedBatchBytesMax } from './batch-scan.ts';
 import { logSuffix, type Segment } from './segment.ts';
@@ -197,23 +197,23 @@ export interface TimestampTarget {
   readonly alsoDecodes?: (header: BatchHeader) => boolean;
 }
 
-/** Searches the segment from the batch that contains the offset `start`. */
+/** Searches the segment from the batch that contains the offset `start`. Concurrent searches take turns to decode. */
 export async function findTimestamp(
   segment: Segment,
   target: TimestampTarget,
   start: number,
+  scheduler: TurnScheduler,
 ): Promise<TimestampOffset | DamagedBatch | undefined> {
   const budget = new DecodeBudget(decodedBatchBytesMax / 4);
   for (let offset = start; offset < segment.nextOffset; ) {
     const result = await readBatches(segment, offset, readBytesMin, Number.MAX_SAFE_INTEGER);
     if (result.kind === 'damaged') return result;
-    for (const bytes of result.records) {
-      for (const { header } of batchesOf(bytes)) segment.noteHeader(header);
-      const found = findInBatches(bytes, target, budget);
-      if (found !== undefined) return found;
-    }
-    releaseAll(result.records);
-    if (result.nextOffset <= offset) return undefined;
+    const [bytes] = result.records;
+    if (bytes === undefined) return undefined;
+    for (const { header } of batchesOf(bytes)) segment.noteHeader(header);
+    const found = await scheduler.step(() => findInBatches(bytes, target, budget));
+    releaseBytes(bytes);
+    if (found !== undefined) return found;
     offset = result.nextOffset;
   }
   return undefined;
