@@ -23,6 +23,13 @@ export class Leaders {
     this.#parts = parts;
   }
 
+  /** Whether something is assigned, and each of these partitions is in an open session. */
+  covers(assignment: readonly groups.MemberPartitions[]): boolean {
+    const assignedCount = assignment.reduce((sum, { partitions }) => sum + partitions.length, 0);
+    const routedCount = [...this.sessions.values()].reduce((sum, { partitionsCount }) => sum + partitionsCount, 0);
+    return assignedCount > 0 && routedCount === assignedCount;
+  }
+
   /** Distributes the assigned partitions among their leaders. */
   route(assignment: readonly groups.MemberPartitions[]): void {
     const { metadata, problems } = this.#parts.cluster;

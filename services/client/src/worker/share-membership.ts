@@ -64,7 +64,10 @@ export class ShareMembership {
 
   async #send(memberEpoch: number): Promise<shares.ShareGroupHeartbeatResponse> {
     const options = { timeoutMs: this.#cluster.config['request.timeout.ms'] };
-    const call = this.#link.call(shareMethods.shareGroupHeartbeat, { ...this.#member, memberEpoch }, options);
+    // A heartbeat that repeats the subscription receives the whole assignment again.
+    const subscribedTopics = memberEpoch === 0 ? this.#member.subscribedTopics : [];
+    const request = { ...this.#member, memberEpoch, subscribedTopics };
+    const call = this.#link.call(shareMethods.shareGroupHeartbeat, request, options);
     this.#lastCall = call;
     const response = await call;
     if (response.errorCode !== 0) throw errorFromCode(response.errorCode, response.errorMessage);

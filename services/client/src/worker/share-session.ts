@@ -109,6 +109,10 @@ export class ShareSession {
     return isUsable && this.acquiring === undefined && this.#unconfirmedCount < unconfirmedMax;
   }
 
+  get partitionsCount(): number {
+    return this.isClosed || this.#ending !== undefined ? 0 : this.#wanted.size;
+  }
+
   get hasDemand(): boolean {
     return this.#demands.size > 0;
   }

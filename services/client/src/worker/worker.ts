@@ -159,9 +159,9 @@ export class Worker<K = Buffer, V = Buffer> {
     const subscribedTopics = [...new Set(topics)];
     this.#membership = new ShareMembership(cluster, { ...this.#name, rackId: config['client.rack'], subscribedTopics });
     this.#membership
-      .run(async ({ deliveryCountLimit }, coordinatorId) => {
+      .run(async ({ deliveryCountLimit, hasAssignment }, coordinatorId) => {
         await limit.onHeartbeat(deliveryCountLimit, coordinatorId);
-        this.#route();
+        if (hasAssignment || !this.#leaders.covers(this.#membership.assignment)) this.#route();
       })
       .catch((error) => this.#fail(error));
     for (const topic of topics) cluster.metadata.track(topic);

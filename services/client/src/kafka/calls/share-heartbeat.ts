@@ -18,7 +18,8 @@ export const shareHeartbeatCalls: readonly Translation[] = [
   translate(shareMethods.shareGroupHeartbeat, async (request, { connection }) => {
     // Renewals and the strict limit of records are missing from version 1.
     connection.requiredVersion(apis.shareFetch, { min: 2 });
-    const body = { ...request, rackId: request.rackId || null, subscribedTopicNames: request.subscribedTopics };
+    const subscribedTopicNames = request.subscribedTopics.length > 0 ? request.subscribedTopics : null;
+    const body = { ...request, rackId: request.rackId || null, subscribedTopicNames };
     const response = await connection.call(apis.shareGroupHeartbeat, body);
     const assigned = response.assignment?.topicPartitions;
     const hasJoined = request.memberEpoch === 0 && response.errorCode === 0;
