@@ -11,6 +11,7 @@ import { detailsOf, failuresOf, figuresOf, type Measurement, settleMs } from '..
 import { Site } from '../bad-host/site.ts';
 import { modelGp3, variantOf } from '../load/variants.ts';
 import { type Figure, verdictOf } from '../report.ts';
+import { select } from '../select.ts';
 import { ifKafkaIsAvailable } from '../systems.ts';
 import { mainThreadSecondsOf } from '../usage.ts';
 import type { LoadOptions } from './load.ts';
@@ -32,12 +33,6 @@ export function benchFullLoad(options: Options, minutes: number): Promise<Figure
   // With the default interval, the load would fill the disk.
   const overrides = { 'log.retention.check.interval.ms': '5000', ...options.overrides };
   return compare(fullLoadCases, 60_000 * minutes, { ...options, overrides });
-}
-
-function select(what: string, list: string | undefined, known: readonly string[]): readonly string[] {
-  const unknown = list?.split(',').find((name) => !known.includes(name));
-  if (unknown !== undefined) throw new Error(`unknown ${what} '${unknown}'; available: ${known.join(', ')}`);
-  return list?.split(',') ?? known;
 }
 
 async function compare(cases: Readonly<Record<string, Case>>, duringMs: number, options: Options): Promise<Figure[]> {

@@ -4,21 +4,31 @@ import { Client, type ProducerOptions } from '@naru/client';
 import { SeededRandom } from '@naru/runtime/simulated';
 import { Server } from '../../tests/harness/server.ts';
 import { createTopic } from '../../tests/harness/topics.ts';
+import { benchManyQueues } from '../queues/many-queues.ts';
 import { mediansOf } from '../queues/meter.ts';
 import { addJobs, type Work, work } from '../queues/sdk-jobs.ts';
 import { atMost, type Figure } from '../report.ts';
+import { select } from '../select.ts';
 import { costOf } from '../usage.ts';
 import type { LoadOptions } from './load.ts';
 import { serverVariables, type Target, targetOf } from './workers.ts';
 
 const ordered = { orderBy: 'key' } as const;
 
-export async function benchQueueShapes(options: LoadOptions): Promise<Figure[]> {
-  return [
-    ...(await onNewServer((target, client) => benchLayouts(options, target, client))),
-    ...(await onNewServer((target, client) => benchWidth(options, target, client, 'two keys'))),
-    ...(await onNewServer((target, client) => benchWidth(options, target, client, 'one key'))),
-  ];
+export async function benchQueueShapes(
+  options: LoadOptions & { readonly cases?: string | undefined },
+): Promise<Figure[]> {
+  const cases: Record<string, () => Promise<Figure[]>> = {
+    layouts: () => onNewServer((target, client) => benchLayouts(options, target, client)),
+    'two-keys': () => onNewServer((target, client) => benchWidth(options, target, client, 'two keys')),
+    'one-key': () => onNewServer((target, client) => benchWidth(options, target, client, 'one key')),
+    'many-queues': () => benchManyQueues(options.scale, undefined),
+    'many-ordered-queues': () => benchManyQueues(options.scale, 'key'),
+  };
+  const figures: Figure[] = [];
+  for (const name of select('case', options.cases, Object.keys(cases)))
+    figures.push(...((await cases[name]?.()) ?? []));
+  return figures;
 }
 
 /** Each run leaves a group with thousands of share partitions behind, which lengthen the server's collections. */
