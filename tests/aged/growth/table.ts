@@ -102,8 +102,9 @@ export const ofNodes: Readonly<Record<string, string>> = {
     CreatePartitions CreateTopics DeleteTopics ElectLeaders`,
   Coordinator: 'ChangeMembership ForceElection Session Status TransferLeadership',
   Peer: `AppendDeadLetters AwaitMetadata CountDeleted DeliverScheduled DescribeCleanup DescribeExpired DescribeRange
-    DescribeRanges DescribeSharePartitions HoldCut JoinRound JoinTransaction ListJobHolds LoadShareState ProbeBackup
-    ReadRange Relay ReleaseCut RepairObject ReportMemory SavePartition WriteShareState WriteTransactionMarkers`,
+    DescribeRanges DescribeSharePartitions HoldCut JoinRound JoinTransaction ListJobHolds LoadShareState LoadShareStates
+    ProbeBackup ReadRange Relay ReleaseCut RepairObject ReportMemory SavePartition WriteShareState
+    WriteTransactionMarkers`,
   Quorum: 'Messages Relay',
   Replication: 'Fetch Probe',
 };

@@ -31,7 +31,7 @@ const listed = async () =>
 const heartbeat = (memberEpoch: number, id = groupId) =>
   ask(apis.shareGroupHeartbeat, 1, { groupId: id, memberId: 'm', memberEpoch, subscribedTopicNames: [topic] });
 const load = (fields: Partial<shareState.LoadShareStateRequest> = {}, at = store()) =>
-  done(at.load({ key: keyOf(), leaderEpoch: 5, resetOffset: 2, logStartOffset: 0, ...fields }));
+  done(at.loadOne({ key: keyOf(), leaderEpoch: 5, resetOffset: 2, logStartOffset: 0, ...fields }));
 const deleteGroup = async () => errorOf((await ask(apis.deleteGroups, 2, { groupsNames: [groupId] })).results[0]);
 const deleteOffsets = () => ask(apis.deleteShareGroupOffsets, 0, { groupId, topics: [{ name: topic }] });
 
@@ -125,6 +125,35 @@ test('an isolated coordinator confirms no load, no refusal of a load and no repe
   for (const result of [...loads, ...errorCodes.map((errorCode) => ({ errorCode }))]) {
     expect(errorOf(result)).toContain('COORDINATOR');
   }
+});
+
+test('writes that exceed a batch together are stored apart, and loads that exceed a response are left', async () => {
+  await heartbeat(0);
+  await done(
+    admin
+      .incrementalAlterConfigs([
+        { resource: { type: 'topic', name: offsetsTopic }, set: { 'max.message.bytes': '800000' } },
+      ])
+      .orThrow(),
+  );
+  const loads = [0, 1].map((partition) => ({
+    key: keyOf(partition),
+    leaderEpoch: 5,
+    resetOffset: 0,
+    logStartOffset: 0,
+  }));
+  const [{ stateEpoch } = { stateEpoch: -1 }] = (await done(store().load({ loads }))).results;
+  const slots = Array.from({ length: 64 }, (_, index) => ({
+    index,
+    ranges: Array.from({ length: 256 }, (_, i) => ({
+      ...range,
+      firstOffset: 256 * index + i,
+      lastOffset: 256 * index + i,
+    })),
+  }));
+  const head = { ...progress.head, nextOffset: 64 * 256 };
+  expect(await write(stateEpoch, ...loads.map(({ key }) => ({ key, head, slots })))).toEqual(['NONE', 'NONE']);
+  expect((await done(store().load({ loads }))).results).toMatchObject([{ errorCode: 0, slots: { length: 64 } }]);
 });
 
 test('a reset or deletion needs an empty group, and its state epoch never returns', async () => {

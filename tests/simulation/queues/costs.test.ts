@@ -1,5 +1,7 @@
 // A job costs the same in any shape of a queue, and no slowness prevents all deliveries. The tests count work.
-import { expect, test } from 'vitest';
+import { Client } from '@naru/client';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Partition } from '../../../services/broker/src/replication/partition.ts';
 import { inRunsOf, type Load, type Shape, ShapedQueue } from './shapes.ts';
 
 const ordered = { order: 'option' } as const;
@@ -143,4 +145,24 @@ test('batches that exceed all caches together are neither read nor sent for each
   const { readBytes, sentBytes } = await (await ShapedQueue.create(shape)).run({ ...ordered, concurrency: 60 });
   expect(sentBytes).toBeLessThan(1.3 * shape.valueBytes);
   expect(readBytes).toBeLessThan(10 * shape.valueBytes);
+});
+
+test('the loads of a group share their calls and batches, and write only what they change', async () => {
+  const queue = await ShapedQueue.create({ jobs: 1, partitions: 200, keyOf: () => 0 });
+  const { cluster } = queue;
+  const client = new Client({ bootstrapServers: 'b1:9092', runtime: cluster.client.runtime, logger: false });
+  const loads = vi.spyOn(cluster.broker(1).groups.shareProgress, 'load');
+  const appends = vi.spyOn(Partition.prototype, 'append');
+  onTestFinished(() => appends.mockRestore());
+  const join = async (): Promise<number> => {
+    const before = cluster.logOf(1, '__consumer_offsets')?.logEndOffset ?? 0;
+    client.worker({ groupId: 'g', topics: queue.topics }, () => {});
+    await cluster.sim.runFor(3_000);
+    return (cluster.logOf(1, '__consumer_offsets')?.logEndOffset ?? 0) - before;
+  };
+  // A member has two records, and the job has one.
+  expect([await join(), await join()]).toEqual([203, 2]);
+  expect(loads.mock.calls.flatMap(([request]) => request.loads)).toHaveLength(400);
+  expect(loads.mock.calls.length).toBeLessThanOrEqual(10);
+  expect(appends.mock.calls.length).toBeLessThanOrEqual(10);
 });

@@ -10,6 +10,8 @@ const gatedFeatures = {
   derived_min_isr: 1,
   /** 1: lists the jobs of its share groups, and spares such jobs where nobody has set the retention. */
   job_holds: 1,
+  /** 1: serves `LoadShareStates`, and tells leaders when a share group may have been reset. */
+  shared_loads: 1,
 } as const satisfies FeatureLevels;
 
 export type Feature = keyof typeof gatedFeatures;

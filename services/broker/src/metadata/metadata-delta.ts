@@ -60,7 +60,9 @@ export function diffImages(before: MetadataImage, after: MetadataImage): Metadat
     brokerConfigsChanged: diffBrokerConfigs(before, after),
     aclsChanged:
       before.acls !== after.acls && !SharedMap.differences(before.acls, after.acls)[Symbol.iterator]().next().done,
-    otherSettingsChanged: otherSettings.some((name) => before[name] !== after[name] && before[name].size > 0),
+    otherSettingsChanged: otherSettings.some(
+      (name) => before[name] !== after[name] && before[name].size + after[name].size > 0,
+    ),
     controllerChanged: before.controllerId !== after.controllerId || before.controllerEpoch !== after.controllerEpoch,
   };
 }

@@ -19,6 +19,11 @@ export interface CountedParts {
   readonly schedules: ScheduleCoordinator;
 }
 
+interface LedState {
+  readonly partition: { readonly topic: string; readonly index: number };
+  readonly bytes: number;
+}
+
 const logBytes = itemBytes.replica + itemBytes.segment;
 
 /** Charges the collections of a broker to its budget of memory. `LogMemory` counts producers and segments. */
@@ -29,6 +34,8 @@ export class MemoryCensus {
   #partitionsCount = 0;
   #replicasCount = 0;
   #settingsBytes = 0;
+  /** There can be thousands of partitions with idle queues, so their sums are kept until something changes. */
+  #ofShares = { version: -1, zxid: emptyImage.zxid, bytes: new Map<number, number>() };
 
   constructor(budget: MemoryBudget, parts: CountedParts) {
     const { logs, groups, transactions, shares, schedules } = parts;
@@ -92,21 +99,28 @@ export class MemoryCensus {
    * because every restart would otherwise cause refusals.
    */
   failoverBytes(): ReadonlyMap<number, number> {
-    const { groups, transactions, shares, schedules, image, brokerId } = this.#parts;
+    const { groups, transactions, shares, schedules, image } = this.#parts;
     const ofGroups = groups.shards.map((shard) => ({
       partition: shard.partition,
       bytes: shard.committed.footprint.groupsBytes + shard.committed.undecided.bytes + membersBytes(shard),
     }));
-    const ofShares = Array.from(shares.bytesByPartition, ([partition, bytes]) => ({ partition, bytes }));
     const ofIds = transactions.shards.map(({ partition, transactions: { bytes } }) => ({ partition, bytes }));
-    const bySuccessor = new Map<number, number>();
-    for (const { partition, bytes } of [...ofGroups, ...ofIds, ...ofShares, ...schedules.shards.active]) {
+    if (this.#ofShares.version !== shares.bytesVersion || this.#ofShares.zxid !== image().zxid) {
+      const all = Array.from(shares.bytesByPartition, ([partition, bytes]) => ({ partition, bytes }));
+      this.#ofShares = { version: shares.bytesVersion, zxid: image().zxid, bytes: this.#bySuccessor(all) };
+    }
+    return this.#bySuccessor([...ofGroups, ...ofIds, ...schedules.shards.active], new Map(this.#ofShares.bytes));
+  }
+
+  #bySuccessor(states: readonly LedState[], sums = new Map<number, number>()): Map<number, number> {
+    const { image, brokerId } = this.#parts;
+    for (const { partition, bytes } of states) {
       const { replicas = [], state } = image().topics.get(partition.topic)?.partitions[partition.index] ?? {};
       const successor = replicas.find((id) => id !== brokerId);
       if (successor === undefined || state?.isr.length !== replicas.length) continue;
-      bySuccessor.set(successor, (bySuccessor.get(successor) ?? 0) + bytes);
+      sums.set(successor, (sums.get(successor) ?? 0) + bytes);
     }
-    return bySuccessor;
+    return sums;
   }
 }
 

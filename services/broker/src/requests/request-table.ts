@@ -69,7 +69,8 @@ export function controllerTable(controller: Controller, authorizer: Authorizer):
 /** The requests of the replicas of queues to a group coordinator. */
 export function shareProgressTable(progress: ShareProgress, authorizer: Authorizer): readonly UnaryEntry[] {
   return [
-    interBrokerEntry(authorizer, peerMethods.loadShareState, largeCost, (request) => progress.load(request)),
+    interBrokerEntry(authorizer, peerMethods.loadShareStates, largeCost, (request) => progress.load(request)),
+    interBrokerEntry(authorizer, peerMethods.loadShareState, largeCost, (request) => progress.loadOne(request)),
     interBrokerEntry(authorizer, peerMethods.writeShareState, smallCost, (request) => progress.write(request)),
     interBrokerEntry(authorizer, peerMethods.listJobHolds, largeCost, (request) => progress.listHolds(request)),
   ];

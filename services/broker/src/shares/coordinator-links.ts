@@ -1,7 +1,8 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { peerMethods, RpcError, type shareState, type UnaryMethod } from '@naru/rpc';
-import { groupBy } from '@naru/runtime';
+import { groupBy, soon } from '@naru/runtime';
 import { offsetsTopic } from '../groups/coordinator/offsets-topic.ts';
+import { supports } from '../metadata/features.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { noLeader } from '../metadata/partition-state.ts';
 import type { PeerChannels } from '../replication/peer-channels.ts';
@@ -13,15 +14,24 @@ export interface CoordinatorLinksOptions {
   readonly peers: PeerChannels;
   /** The group coordinator of this broker. */
   readonly local: {
-    load(request: shareState.LoadShareStateRequest): Promise<shareState.LoadShareStateResponse>;
+    load(request: shareState.LoadShareStatesRequest): Promise<shareState.LoadShareStatesResponse>;
     write(request: shareState.WriteShareStateRequest): Promise<shareState.WriteShareStateResponse>;
   };
 }
 
-interface PendingWrite {
+interface Pending<Request, Result> {
   readonly shard: number;
-  readonly write: shareState.ShareStateWrite;
-  readonly resolve: (errorCode: number) => void;
+  readonly request: Request;
+  readonly resolve: (result: Result) => void;
+}
+
+type PendingLoad = Pending<shareState.LoadShareStateRequest, shareState.LoadShareStateResponse | undefined>;
+type PendingWrite = Pending<shareState.ShareStateWrite, number>;
+
+/** The loads for one partition of the coordinator. */
+interface Line {
+  readonly running: Set<() => void>;
+  readonly waiting: Set<() => void>;
 }
 
 const callTimeoutMs = 6_000;
@@ -29,11 +39,17 @@ const callTimeoutMs = 6_000;
 const loadsPerShardMax = 64;
 const warningIntervalMs = 10_000;
 
-/** Sends single attempts to group coordinators on behalf of the share partitions that this broker leads. */
+/**
+ * Sends single attempts to group coordinators on behalf of the share partitions that this broker leads. Simultaneous
+ * loads for one partition of the coordinator share a call, and so do writes.
+ */
 export class CoordinatorLinks {
   readonly #options: CoordinatorLinksOptions;
-  readonly #pending: PendingWrite[] = [];
-  readonly #loads: { running: Set<() => void>; waiting: Set<() => void> }[] = [];
+  readonly #addLoad = collector<PendingLoad>((shard, loads) => this.#sendLoads(shard, loads));
+  readonly #addWrite = collector<PendingWrite>((shard, writes) => this.#sendWrites(shard, writes));
+  readonly #lines: Line[] = [];
+  /** A load stays in its line, although the shard of a group changes when `__consumer_offsets` is created. */
+  readonly #lineOf = new Map<() => void, Line>();
   #warnedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: CoordinatorLinksOptions) {
@@ -42,30 +58,31 @@ export class CoordinatorLinks {
 
   /** Resolves with undefined if the coordinator cannot be reached. */
   load(request: shareState.LoadShareStateRequest): Promise<shareState.LoadShareStateResponse | undefined> {
-    return this.#call(this.#shardOf(request.key), peerMethods.loadShareState, request, () =>
-      this.#options.local.load(request),
-    );
+    return new Promise((resolve) => this.#addLoad({ shard: this.#shardOf(request.key), request, resolve }));
   }
 
   /** Returns false if the load must wait for its turn, at which `wake` is called. `endLoad` must follow either way. */
   beginLoad(key: shareState.SharePartitionKey, wake: () => void): boolean {
-    const shard = this.#shardOf(key);
-    this.#loads[shard] ??= { running: new Set(), waiting: new Set() };
-    const { running, waiting } = this.#loads[shard];
-    (running.has(wake) || running.size < loadsPerShardMax ? running : waiting).add(wake);
-    return running.has(wake);
+    let line = this.#lineOf.get(wake);
+    if (line === undefined) {
+      const shard = this.#shardOf(key);
+      line = this.#lines[shard] ?? { running: new Set(), waiting: new Set() };
+      this.#lines[shard] = line;
+      this.#lineOf.set(wake, line);
+      (line.running.size < loadsPerShardMax ? line.running : line.waiting).add(wake);
+    }
+    return line.running.has(wake);
   }
 
-  /** Searches all shards, because that of a group changes when `__consumer_offsets` is created. */
   endLoad(wake: () => void): void {
-    for (const { running, waiting } of Object.values(this.#loads)) {
-      waiting.delete(wake);
-      const [next] = running.delete(wake) ? waiting : [];
-      if (next === undefined) continue;
-      waiting.delete(next);
-      running.add(next);
-      next();
-    }
+    const line = this.#lineOf.get(wake);
+    this.#lineOf.delete(wake);
+    line?.waiting.delete(wake);
+    const [next] = line?.running.delete(wake) ? line.waiting : [];
+    if (next === undefined) return;
+    line?.waiting.delete(next);
+    line?.running.add(next);
+    next();
   }
 
   /** All share partitions of a coordinator fail together, and one of them tells the log. */
@@ -75,19 +92,30 @@ export class CoordinatorLinks {
     return true;
   }
 
-  /** Simultaneous writes to one partition of the coordinator share a call. Resolves with an error code. */
-  write(write: shareState.ShareStateWrite): Promise<number> {
-    return new Promise((resolve) => {
-      if (this.#pending.push({ shard: this.#shardOf(write.key), write, resolve }) > 1) return;
-      queueMicrotask(() => {
-        for (const [shard, writes] of groupBy(this.#pending.splice(0), (one) => one.shard))
-          void this.#send(shard, writes);
-      });
-    });
+  /** Resolves with an error code. */
+  write(request: shareState.ShareStateWrite): Promise<number> {
+    return new Promise((resolve) => this.#addWrite({ shard: this.#shardOf(request.key), request, resolve }));
   }
 
-  async #send(shard: number, pending: readonly PendingWrite[]): Promise<void> {
-    const request = { writes: pending.map(({ write }) => write) };
+  async #sendLoads(shard: number, pending: readonly PendingLoad[]): Promise<void> {
+    const { publisher, local, brokerId } = this.#options;
+    const coordinator = publisher.image.brokers.get(this.#leaderOf(shard));
+    if (coordinator !== undefined && coordinator.id !== brokerId && !supports(coordinator.features, 'shared_loads')) {
+      for (const { request, resolve } of pending)
+        void this.#call(shard, peerMethods.loadShareState, request).then(resolve);
+      return;
+    }
+    const request = { loads: pending.map((one) => one.request) };
+    const { results = [] } =
+      (await this.#call(shard, peerMethods.loadShareStates, request, () => local.load(request))) ?? {};
+    for (const [i, one] of pending.entries()) {
+      if (i < results.length || results.length === 0) one.resolve(results[i]);
+      else this.#addLoad(one);
+    }
+  }
+
+  async #sendWrites(shard: number, pending: readonly PendingWrite[]): Promise<void> {
+    const request = { writes: pending.map((one) => one.request) };
     const response = await this.#call(shard, peerMethods.writeShareState, request, () =>
       this.#options.local.write(request),
     );
@@ -99,22 +127,38 @@ export class CoordinatorLinks {
     return partitionOf(key?.groupId ?? '', count || 1);
   }
 
+  #leaderOf(shard: number): number {
+    return this.#options.publisher.image.topics.get(offsetsTopic)?.partitions[shard]?.state?.leader ?? noLeader;
+  }
+
   async #call<Request, Response>(
     shard: number,
     method: UnaryMethod<Request, Response>,
     request: Request,
-    callLocally: () => Promise<Response>,
+    callLocally?: () => Promise<Response>,
   ): Promise<Response | undefined> {
-    const { publisher, brokerId, peers } = this.#options;
-    const leaderNow = (): number =>
-      publisher.image.topics.get(offsetsTopic)?.partitions[shard]?.state?.leader ?? noLeader;
-    const leader = leaderNow();
-    const hasRole = (): boolean => leaderNow() === leader;
+    const { brokerId, peers } = this.#options;
+    const leader = this.#leaderOf(shard);
+    const hasRole = (): boolean => this.#leaderOf(shard) === leader;
     try {
-      return await (leader === brokerId ? callLocally() : peers.call(leader, method, request, callTimeoutMs, hasRole));
+      if (callLocally !== undefined && leader === brokerId) return await callLocally();
+      return await peers.call(leader, method, request, callTimeoutMs, hasRole);
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
       return undefined;
     }
   }
+}
+
+/** Returns a function that collects items until the current event has been handled, and then sends them by shard. */
+function collector<Item extends { readonly shard: number }>(
+  send: (shard: number, items: readonly Item[]) => Promise<void>,
+): (item: Item) => void {
+  const items: Item[] = [];
+  const flush = (): void => {
+    for (const [shard, own] of groupBy(items.splice(0), (one) => one.shard)) void send(shard, own);
+  };
+  return (item) => {
+    if (items.push(item) === 1) soon(flush);
+  };
 }

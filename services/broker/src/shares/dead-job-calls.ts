@@ -48,8 +48,7 @@ export async function retryDeadJobs(
 async function confirmedState(shared: SharePartition): Promise<ShareState | ShareError> {
   const { store } = shared;
   if (shared.closed !== undefined) return shared.closed.error ?? discarded;
-  shared.wake();
-  const failure = await new Promise<ShareError | undefined>((resolve) => store.whenDone(store.requireCall(), resolve));
+  const failure = await new Promise<ShareError | undefined>((resolve) => store.whenDone(shared.check(), resolve));
   if (failure !== undefined && failure.error !== notAcquired.error) return failure;
   return shared.state ?? discarded;
 }

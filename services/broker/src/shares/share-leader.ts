@@ -1,7 +1,8 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { shareState } from '@naru/rpc';
-import type { Deadlines } from '@naru/runtime';
+import { Alarm, type Deadlines } from '@naru/runtime';
 import { type Client, unknownClient } from '../memory/owners.ts';
+import { brokersWithout } from '../metadata/features.ts';
 import { topicById } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -14,7 +15,10 @@ import { openingBytes, SharePartition, type SharePartitionOptions } from './shar
 import { notLeader } from './state-store.ts';
 
 export interface ShareLeaderOptions
-  extends Omit<SharePartitionOptions, 'counters' | 'budget' | 'onClosed' | 'onResized' | 'onPromised' | 'mayLookFar'> {
+  extends Omit<
+    SharePartitionOptions,
+    'counters' | 'budget' | 'awake' | 'onClosed' | 'onResized' | 'onPromised' | 'mayLookFar'
+  > {
   readonly publisher: MetadataPublisher;
   readonly replicas: ReplicaManager;
   /** Whether the coordinators on this broker are loading state, which the budget has not counted yet. */
@@ -36,8 +40,10 @@ export interface PartitionId {
 
 /** Looking ahead is optional, so it must not fill the memory that other clients need. */
 const lookAheadShare = 0.25;
+/** A coordinator of 0.9.x does not tell of resets, so the state is checked at this interval during an upgrade. */
+const upgradeCheckMs = 60_000;
 
-/** The share partitions that this broker leads. It has no timers and watches nothing until a member fetches. */
+/** The share partitions that this broker leads. */
 export class ShareLeader {
   readonly options: ShareLeaderOptions;
   readonly counters = new ShareCounters();
@@ -48,8 +54,14 @@ export class ShareLeader {
   promisedBytes = 0;
   /** What the next leader of each partition would need, including the sessions. */
   readonly bytesByPartition = new Map<Partition, number>();
+  /** Increases whenever `bytesByPartition` changes. */
+  bytesVersion = 0;
+  /** Only these share partitions can have jobs in progress, or problems. The others are dormant. */
+  readonly awake = new Set<SharePartition>();
   readonly #partitionOptions: SharePartitionOptions;
   readonly #byGroup = new Map<string, Map<Partition, SharePartition>>();
+  readonly #upgradeCheck: Alarm;
+  readonly #unsubscribe: () => void;
   #isClosed = false;
 
   constructor(options: ShareLeaderOptions) {
@@ -57,10 +69,12 @@ export class ShareLeader {
     this.#partitionOptions = {
       ...options,
       counters: this.counters,
+      awake: this.awake,
       budget: new CacheBudget(),
       onResized: (partition, ownBytes, sessionBytes) => {
         const bytes = (this.bytesByPartition.get(partition) ?? 0) + ownBytes + sessionBytes;
         this.bytes += ownBytes;
+        this.bytesVersion++;
         if (bytes === 0) this.bytesByPartition.delete(partition);
         else this.bytesByPartition.set(partition, bytes);
       },
@@ -73,6 +87,28 @@ export class ShareLeader {
         if (ofGroup?.delete(partition) && ofGroup.size === 0) this.#byGroup.delete(groupId);
       },
     };
+    this.#upgradeCheck = new Alarm(options.clock, options.timers, () => {
+      for (const shared of this.partitions) shared.check();
+      this.#watchUpgrade();
+    });
+    this.#unsubscribe = options.publisher.subscribe((_, { otherSettingsChanged, brokersAppeared, brokersBounced }) => {
+      if (otherSettingsChanged) this.#wakeReconfigured();
+      if (brokersAppeared.length + brokersBounced.length > 0) this.#watchUpgrade();
+    });
+    this.#watchUpgrade();
+  }
+
+  #wakeReconfigured(): void {
+    for (const [groupId, ofGroup] of this.#byGroup) {
+      const settings = this.options.settingsOf(groupId);
+      for (const shared of ofGroup.values()) if (shared.settings !== settings) shared.wake();
+    }
+  }
+
+  #watchUpgrade(): void {
+    const { publisher, clock } = this.options;
+    if (brokersWithout(publisher.image.brokers, 'shared_loads').length > 0)
+      this.#upgradeCheck.by(clock.monotonicMs() + upgradeCheckMs);
   }
 
   /** Includes the share partitions that are still loading their state. */
@@ -133,13 +169,16 @@ export class ShareLeader {
     return opened;
   }
 
-  describe({ keys, loads }: shareState.DescribeSharePartitionsRequest): shareState.DescribeSharePartitionsResponse {
+  describe(request: shareState.DescribeSharePartitionsRequest): shareState.DescribeSharePartitionsResponse {
+    const { keys, loads, checkedGroups } = request;
+    for (const groupId of checkedGroups) for (const shared of this.ofGroup(groupId)) shared.check();
     const partitions = keys.map((key): shareState.DescribedSharePartition => {
       const found = this.find(key);
       const unknown = { logStartOffset: -1, endOffset: -1, stateEpoch: -1, progress: undefined };
       if ('error' in found) return { ...unknown, errorCode: errorCodes[found.error] };
       const opens = loads && this.admit(unknownClient, key.groupId, found) === undefined;
       const shared = opens ? this.open(key.groupId, found) : this.get(key.groupId, found);
+      if (loads && shared?.state !== undefined) shared.check();
       return {
         errorCode: errorCodes.NONE,
         logStartOffset: found.logStartOffset,
@@ -155,6 +194,8 @@ export class ShareLeader {
   /** Runs before the connections are closed, so that a broker's shutdown does not count as a crash of its members. */
   close(): void {
     this.#isClosed = true;
+    this.#unsubscribe();
+    this.#upgradeCheck.close();
     for (const groupId of this.#byGroup.keys()) for (const shared of this.ofGroup(groupId)) shared.close(notLeader);
   }
 }

@@ -19,7 +19,7 @@ import type { DeadLetterWriter, DeadRange } from './dead-letters/dead-letter-wri
 import { ExcerptCache } from './excerpts/excerpt-cache.ts';
 import { KeyIndexer, type KeyIndexerOptions } from './keys/key-indexer.ts';
 import { type OffsetReset, reconcileWithLog, resetOffsetOf } from './log-position.ts';
-import { notLeader, StateStore } from './state-store.ts';
+import { notLeader, type StateCall, StateStore } from './state-store.ts';
 
 export interface SharePartitionOptions extends KeyIndexerOptions {
   readonly clock: Clock;
@@ -36,6 +36,8 @@ export interface SharePartitionOptions extends KeyIndexerOptions {
   readonly onPromised: (bytes: number) => void;
   /** Whether the broker has room for more than `nearJobsMax` waiting jobs in a partition. */
   readonly mayLookFar: () => boolean;
+  /** The share partitions that are not dormant. Each adds and removes itself. */
+  readonly awake: Set<SharePartition>;
   readonly onClosed: (closed: SharePartition) => void;
 }
 
@@ -65,6 +67,8 @@ const loadedBytes = openingBytes - itemBytes.sharePartition / 2;
 
 const sweepIntervalMs = 1_000;
 const idleMsMax = 30_000;
+/** After this time, the sweeps have emptied all caches. */
+const unreadMsMax = 60_000;
 /** How long a member that was told about a record can fetch it before the next member is told. */
 const turnMs = 20;
 const lettersPerWriteMax = 100;
@@ -73,7 +77,10 @@ const jobBytesMin = 2_000;
 const nearJobsMax = 10_000;
 const heldUpMs = 5_000;
 
-/** Runs the state machine of one group in one partition, for one leader epoch and one state epoch. */
+/**
+ * Runs the state machine of one group in one partition, for one leader epoch and one state epoch. Without jobs in
+ * progress it becomes *dormant*: it has no timer and makes no call, so each event for it must call `wake`.
+ */
 export class SharePartition implements Watcher {
   readonly groupId: string;
   readonly partition: Partition;
@@ -96,6 +103,8 @@ export class SharePartition implements Watcher {
   #excerpts: ExcerptCache | undefined;
   #sweptMs: number;
   #usedMs: number;
+  /** When a session last came for jobs, unless the share partition has been dormant since. */
+  #readMs = -Infinity;
   #heldUpUntilMs = 0;
   #letterProblem: string | undefined;
   #lettersDueMs = 0;
@@ -134,12 +143,18 @@ export class SharePartition implements Watcher {
       onFenced: (error) => this.close(error),
     });
     partition.highWatermarkWatchers.add(this);
+    partition.followerLogStarts.watchers.add(this);
     this.#count();
     this.wake();
   }
 
   get isLed(): boolean {
     return this.partition.isLeader && this.partition.leaderEpoch === this.leaderEpoch;
+  }
+
+  /** Those of the group, as last applied. */
+  get settings(): ShareSettings {
+    return this.#settings;
   }
 
   /** The limit for which new records are waiting. */
@@ -191,9 +206,18 @@ export class SharePartition implements Watcher {
   }
 
   unsubscribe(subscriber: Subscriber): void {
-    if (this.#subscribers.delete(subscriber)) this.#options.onResized(this.partition, 0, -itemBytes.sessionPartition);
     this.#committedReaders.delete(subscriber);
     this.waiting.delete(subscriber);
+    if (!this.#subscribers.delete(subscriber)) return;
+    this.#options.onResized(this.partition, 0, -itemBytes.sessionPartition);
+    this.#usedMs = this.#options.clock.monotonicMs();
+    if (this.closed === undefined && this.#committedReaders.size === 0) this.wake();
+  }
+
+  /** Has the coordinator confirm that the state has not been reset, and returns that call. */
+  check(): StateCall {
+    this.wake();
+    return this.store.requireCall();
   }
 
   readonly wake = (): void => this.#options.turnEnd.schedule(this.#step);
@@ -223,6 +247,10 @@ export class SharePartition implements Watcher {
     const now = this.#now();
     const state = this.#advance(now);
     if (state === undefined) return [];
+    if (this.hasRecords) {
+      if (!this.#options.awake.has(this)) this.wake();
+      this.#readMs = now.monotonicMs;
+    }
     this.requestOrder(holder);
     if (this.#isBlocked(state, now.monotonicMs)) return [];
     this.#admitJobs(state, holder.caller);
@@ -325,7 +353,9 @@ export class SharePartition implements Watcher {
     this.#excerpts?.close();
     this.#cache.close();
     this.partition.highWatermarkWatchers.delete(this);
+    this.partition.followerLogStarts.watchers.delete(this);
     this.#count();
+    this.#options.awake.delete(this);
     this.#options.onClosed(this);
     this.store.close(error ?? { ...notAcquired, message: "The group's offsets have been reset or deleted." });
     this.#options.turnEnd.schedule(this.#wakeSubscribers);
@@ -369,6 +399,13 @@ export class SharePartition implements Watcher {
     return new BatchCache(this.partition, this.#isolation, this.#options.budget, this.wake);
   }
 
+  #dropCaches(): void {
+    this.#cache.close();
+    this.#cache = this.#newCache();
+    this.#excerpts?.close();
+    this.#indexer = this.#excerpts = undefined;
+  }
+
   /** Applies what has changed outside the state machine. Returns the state if it can be used. */
   #advance(now: Now): ShareState | undefined {
     if (!this.isLed) this.close(notLeader);
@@ -377,12 +414,7 @@ export class SharePartition implements Watcher {
       this.#settings = settings;
       this.state.configure(settings);
     }
-    if (this.state !== undefined && this.#cache.isolation !== this.#isolation) {
-      this.#cache.close();
-      this.#cache = this.#newCache();
-      this.#excerpts?.close();
-      this.#indexer = this.#excerpts = undefined;
-    }
+    if (this.state !== undefined && this.#cache.isolation !== this.#isolation) this.#dropCaches();
     // The holder of an expired suspect can receive the records of its other partitions again.
     if (this.state?.advance(now, this.partition.confirmedStartOffset, this.#recordsIn, this.#losesDeadJobs))
       this.#options.turnEnd.schedule(this.#wakeSubscribers);
@@ -407,7 +439,8 @@ export class SharePartition implements Watcher {
     const nowMs = now.monotonicMs;
     const state = this.#advance(now);
     if (state?.order) this.#stepKeys(state, state.order, nowMs);
-    if (nowMs >= this.#sweptMs + sweepIntervalMs) this.#sweep(nowMs);
+    const sweeps = nowMs >= this.#sweptMs + sweepIntervalMs;
+    if (sweeps) this.#sweep(nowMs);
     if (this.closed !== undefined) return;
     if (state !== undefined) {
       if (!this.store.isBusy) state.admitRequeued();
@@ -418,8 +451,34 @@ export class SharePartition implements Watcher {
       this.#alarm.by(state.nextDeadlineMs(now));
     }
     this.store.run(state, nowMs);
-    this.#alarm.by(this.store.dueMs ?? this.#sweptMs + sweepIntervalMs);
+    if (state !== undefined && this.#mayRest(state, nowMs, sweeps)) this.#becomeDormant();
+    else this.#stayAwake();
   };
+
+  #stayAwake(): void {
+    this.#options.awake.add(this);
+    // Thousands of loads can wait in line, and each is woken at its turn.
+    const awaitsLoad = this.state === undefined && !this.store.hasWaiters;
+    this.#alarm.by(this.store.dueMs ?? (awaitsLoad ? Infinity : this.#sweptMs + sweepIntervalMs));
+  }
+
+  /** A share partition without subscribers stays awake until it is unloaded. */
+  #mayRest(state: ShareState, nowMs: number, hasSwept: boolean): boolean {
+    if (!state.isSettled || !this.store.isIdle || this.#subscribers.size === 0) return false;
+    const isUnread = nowMs - this.#readMs >= unreadMsMax;
+    // A queue that is empty between two jobs keeps its caches until the next sweep.
+    if (state.nextOffset >= this.#cache.endOffset) return isUnread || hasSwept;
+    // The sessions know of the backlog, and come for it when their members have room.
+    return isUnread && this.waiting.size === 0;
+  }
+
+  #becomeDormant(): void {
+    this.#alarm.cancel();
+    this.#options.awake.delete(this);
+    this.#readMs = -Infinity;
+    this.#dropCaches();
+    this.#count();
+  }
 
   /** One record does not wake all idle members. A member that receives records moves to the end of the line (Q7). */
   #giveTurns(state: ShareState, nowMs: number): void {
@@ -435,12 +494,13 @@ export class SharePartition implements Watcher {
 
   #sweep(nowMs: number): void {
     const { state } = this;
+    const keptShare = (63 / 64) ** Math.floor((nowMs - this.#sweptMs) / sweepIntervalMs);
     this.#sweptMs = nowMs;
     this.#cache.sweep(this.hasRecords);
     this.#indexer?.sweep();
     this.#excerpts?.sweep((span) => state?.order !== undefined && state.hasUnfinishedIn(span));
     // The room of a backlog that has ended is given up slowly, because the number of running jobs varies.
-    this.#admittedBytes -= Math.max(0, this.#admittedBytes - this.#count() - jobBytesMin) / 64;
+    this.#admittedBytes -= Math.max(0, this.#admittedBytes - this.#count() - jobBytesMin) * (1 - keptShare);
     if (state !== undefined) state.withholdsNew = false;
     const hasWork = (): boolean =>
       state !== undefined && (state.hasChanges || this.store.isBusy || this.progress()?.locked !== 0);

@@ -29,10 +29,14 @@ interface Waiter {
 export class StateCall {
   /** It starts as soon as possible, even without changes. */
   isRequired = false;
-  /** It is a write even without changes, because the writes of many share partitions share a request. */
+  /** It is a write even without changes, which neither waits in line with the loads nor returns the state. */
   isWrite = false;
   hasSucceeded = false;
   readonly waiters: Waiter[] = [];
+
+  get isWanted(): boolean {
+    return this.isRequired || this.waiters.length > 0;
+  }
 }
 
 /** Resolves with an error code. */
@@ -47,7 +51,6 @@ type Phase =
 const waitMsMax = 15_000;
 /** A replicated write costs much more than an acknowledgement, so writes that block nobody keep this distance. */
 const writeIntervalMs = 10;
-const checkIntervalMs = 60_000;
 /** A coordinator that is moving causes fewer failures. */
 const quietFailuresMax = 10;
 /**
@@ -89,7 +92,6 @@ export class StateStore {
   #failures = 0;
   /** Whether a load has its turn, or waits for it. */
   #isInLine = false;
-  #checkedMs = 0;
   #writtenMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: StateStoreOptions) {
@@ -99,6 +101,15 @@ export class StateStore {
 
   get isBusy(): boolean {
     return this.#phase.call !== undefined;
+  }
+
+  /** No call is in flight or wanted. */
+  get isIdle(): boolean {
+    return !this.isBusy && !this.#next.isWanted;
+  }
+
+  get hasWaiters(): boolean {
+    return this.#next.waiters.length + (this.#phase.call?.waiters.length ?? 0) > 0;
   }
 
   get isFailing(): boolean {
@@ -138,9 +149,7 @@ export class StateStore {
     if (phase.name !== 'idle') return;
     const call = this.#next;
     this.dueMs = state?.hasChanges && !call.isRequired ? this.#writtenMs + writeIntervalMs : undefined;
-    const isWanted = call.isRequired || call.waiters.length > 0;
-    const isDue =
-      this.dueMs === undefined ? isWanted || nowMs - this.#checkedMs >= checkIntervalMs : nowMs >= this.dueMs;
+    const isDue = this.dueMs === undefined ? call.isWanted : nowMs >= this.dueMs;
     if (!isDue) return;
     const isWrite = state !== undefined && (state.hasChanges || call.isWrite);
     // A check may have been waiting for its turn.
@@ -207,15 +216,15 @@ export class StateStore {
     const { clock, logger, links, key, onSettled, onFenced } = this.#options;
     onSettled();
     const { name } = kafkaError(errorCode);
+    const nowMs = clock.monotonicMs();
     if (name === 'NONE' || this.#failures >= quietFailuresMax) this.#leaveLine();
     switch (name) {
       case 'NONE':
         this.#phase = { name: 'idle' };
-        this.#checkedMs = clock.monotonicMs();
         // The time that the previous call took is added, because a slow coordinator must not stop the deliveries.
-        this.leasedUntilMs = Math.min(this.#startedMs + this.lastCallMs, this.#checkedMs) + leaseMs;
+        this.leasedUntilMs = Math.min(this.#startedMs + this.lastCallMs, nowMs) + leaseMs;
         // One outage says nothing about the next call, but a coordinator can be so slow that every call fails at first.
-        this.lastCallMs = this.#failures > 0 && !this.#hadFailures ? 0 : this.#checkedMs - this.#startedMs;
+        this.lastCallMs = this.#failures > 0 && !this.#hadFailures ? 0 : nowMs - this.#startedMs;
         this.#hadFailures = this.#failures > 0;
         this.#failures = 0;
         this.problem = undefined;
@@ -234,9 +243,9 @@ export class StateStore {
       }
       default:
         this.#phase = { ...phase, name: 'backing-off' };
-        this.dueMs = clock.monotonicMs() + backoffMs(this.#failures++, 20, 500);
+        this.dueMs = nowMs + backoffMs(this.#failures++, 20, 500);
         if (this.#failures >= quietFailuresMax) this.problem = name;
-        if (this.#failures === quietFailuresMax && links.mayWarn(clock.monotonicMs()))
+        if (this.#failures === quietFailuresMax && links.mayWarn(nowMs))
           logger.warn({ ...key, error: name }, 'could not store share state');
     }
     for (const done of this.#leaseWaiters.splice(0)) done(name === 'NONE');

@@ -42,6 +42,7 @@ import { IdleGroups } from './idle-groups.ts';
 import { ImageCatalog } from './image-catalog.ts';
 import { OffsetRemoval } from './offset-removal.ts';
 import { offsetsTopic } from './offsets-topic.ts';
+import { ResetNotices } from './reset-notices.ts';
 import { ServerAssignedGroups } from './server-assigned-groups.ts';
 import type { CoordinatorError, Refused, ShardLookup } from './shard-lookup.ts';
 import { ShareGroups } from './share-groups.ts';
@@ -107,6 +108,7 @@ export class GroupCoordinator {
   readonly #syncs = new Map<number, (answer: Synced | Failed) => void>();
   readonly #unsubscribe: () => void;
   #token = 0;
+  readonly #resetNotices: ResetNotices;
   readonly #waiting: WaitingHeartbeats;
   #expiryTimer: Timer | undefined;
   #isClosed = false;
@@ -148,7 +150,8 @@ export class GroupCoordinator {
       shardFor: (groupId: string) => this.shardForMembers(groupId),
       activeShards: () => this.shards,
     };
-    this.shareGroups = new ShareGroups(common);
+    this.#resetNotices = new ResetNotices(common);
+    this.shareGroups = new ShareGroups({ ...common, onOccupied: (groupId) => this.#resetNotices.add(groupId) });
     this.shareProgress = new ShareProgress({ ...common, confirmation: () => this.confirmation });
     this.losses = new LossMonitor({ ...common, shareProgress: this.shareProgress });
     this.streamsGroups = new StreamsGroups(common);
@@ -414,6 +417,7 @@ export class GroupCoordinator {
     this.#isClosed = true;
     this.#unsubscribe();
     this.shareProgress.close();
+    this.#resetNotices.close();
     this.losses.close();
     this.catalog.close();
     this.#expiryTimer?.cancel();

@@ -232,6 +232,20 @@ export class GroupShard {
     });
   }
 
+  /** Like `writeShare` for several changes. Each is atomic, and they share batches as far as their size allows. */
+  writeShareChanges(group: ShareGroup, changes: readonly (readonly ShareGroupRecord[])[]): Promise<KafkaErrorName[]> {
+    return new Promise((resolve) => {
+      // The log refuses a batch for its size at once, so the halves keep their place among the writes.
+      const done = (outcome: WriteOutcome): void => {
+        if (outcome === 'too-large' && changes.length > 1) {
+          const halves = [changes.slice(0, changes.length >> 1), changes.slice(changes.length >> 1)];
+          resolve(Promise.all(halves.map((half) => this.writeShareChanges(group, half))).then((all) => all.flat()));
+        } else resolve(changes.map(() => (outcome === 'committed' ? 'NONE' : errorOf[outcome])));
+      };
+      this.write(changes.flat(), done, (appended) => this.#applyShare(group, appended as ShareGroupRecord[]), true);
+    });
+  }
+
   #applyShare(group: ShareGroup, records: readonly ShareGroupRecord[]): void {
     const nowMs = this.#options.clock.monotonicMs();
     for (const record of records) group.apply(record, nowMs);

@@ -13,6 +13,8 @@ export interface ShareGroupsOptions {
   readonly publisher: MetadataPublisher;
   readonly clock: Clock;
   readonly timers: Timers;
+  /** The group has members, and may have had none before. Only a group without members can be reset. */
+  readonly onOccupied: (groupId: string) => void;
 }
 
 export interface FoundShareGroup {
@@ -70,7 +72,9 @@ export class ShareGroups {
     const { shard, group } = found;
     const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
     if (!decision.ok) return decision;
+    const wasEmpty = group.membersCount === 0;
     const written = shard.writeShare(group, decision.records);
+    if (wasEmpty && group.membersCount > 0) this.#options.onOccupied(groupId);
     // After the wait, the state could contain later records that are not replicated.
     const answer = group.answer(request);
     this.#watch(shard, group);
@@ -107,7 +111,10 @@ export class ShareGroups {
   }
 
   *onActive(shard: GroupShard): Steps {
-    for (const group of shard.shareGroups.values()) yield this.#watch(shard, group);
+    for (const group of shard.shareGroups.values()) {
+      if (group.membersCount > 0) this.#options.onOccupied(group.id);
+      yield this.#watch(shard, group);
+    }
     yield* this.removeOutdated(shard);
   }
 

@@ -10,6 +10,7 @@ import {
   copyDeadJobs,
   deadJobsOf,
   initialPartitionsOf,
+  loadedBytesOf,
   loadProgress,
   startProgress,
   storedOf,
@@ -19,6 +20,7 @@ import type { ShareDecision, ShareGroup } from '../share/share-group.ts';
 import type { GroupShard } from './group-shard.ts';
 import { HoldList } from './hold-list.ts';
 import type { FoundShareGroup, ShareGroupsOptions } from './share-groups.ts';
+import { runSteps, type Step } from './share-steps.ts';
 
 type Key = shareState.SharePartitionKey;
 
@@ -30,11 +32,12 @@ export interface ShareLeaderAccess {
   ) => Promise<shareState.DescribeSharePartitionsResponse | undefined>;
 }
 
-type Options = ShareGroupsOptions &
+type Options = Omit<ShareGroupsOptions, 'onOccupied'> &
   ShareLeaderAccess & { readonly confirmation: () => ShardConfirmation; readonly logger: Logger };
 
 /** The interval at which leaders are reminded of records that await a dead letter. */
 const reminderMs = 10_000;
+const responseBytesMax = 1_048_576;
 
 /**
  * Stores the progress of share partitions for their leaders. Each call responds when its records are replicated.
@@ -53,37 +56,50 @@ export class ShareProgress {
     );
   }
 
-  async load(request: shareState.LoadShareStateRequest): Promise<shareState.LoadShareStateResponse> {
-    const { key } = request;
-    if (key === undefined) return notLoaded('INVALID_REQUEST');
-    const load = (): Promise<shareState.LoadShareStateResponse> => this.#load(key, request);
-    return this.#options.confirmation().runOrRefuse(key.groupId, load, notLoaded('NOT_COORDINATOR'));
+  /** Executes only the first loads if their states would not fit into a response. */
+  async load({ loads }: shareState.LoadShareStatesRequest): Promise<shareState.LoadShareStatesResponse> {
+    let bytes = 0;
+    const fitting = loads.filter(({ key, wantsDeadJobs }, i) => {
+      const found = key && this.#options.shardFor(key.groupId);
+      const state = key && found?.ok ? found.shard.shareGroups.get(key.groupId)?.state : undefined;
+      if (bytes <= responseBytesMax) bytes += loadedBytesOf(key && storedOf(state, key), wantsDeadJobs);
+      return i === 0 || bytes <= responseBytesMax;
+    });
+    return { results: await runSteps(this.#options, fitting, (...step) => this.#load(...step), notLoaded) };
   }
 
-  async #load(key: Key, request: shareState.LoadShareStateRequest): Promise<shareState.LoadShareStateResponse> {
-    const found = this.#options.shardFor(key.groupId);
-    if (!found.ok) return notLoaded(found.error);
-    const { shard } = found;
-    const group = shard.shareGroups.get(key.groupId) ?? shard.newShareGroup(key.groupId);
+  /** For the leaders of 0.9.x. */
+  async loadOne(request: shareState.LoadShareStateRequest): Promise<shareState.LoadShareStateResponse> {
+    return (await this.load({ loads: [request] })).results[0] as shareState.LoadShareStateResponse;
+  }
+
+  #load(
+    { shard, group }: FoundShareGroup,
+    key: Key,
+    request: shareState.LoadShareStateRequest,
+  ): Step<shareState.LoadShareStateResponse> {
     const decision = this.#claim(shard, group, key, request);
-    if (!decision.ok) return notLoaded(decision.error);
+    if (!decision.ok) return decision;
+    // Even a load that writes nothing would start jobs whose ends cannot be stored.
+    if (shard.partition.state.leader?.isUnderMinInSync) return { ok: false, error: 'COORDINATOR_NOT_AVAILABLE' };
     const hasFenced = (storedOf(group.state, key)?.head?.leaderEpoch ?? Infinity) < request.leaderEpoch;
-    const written = shard.writeShare(group, decision.records);
-    // After the wait, the state could contain later records that are not replicated.
-    const stored = storedOf(group.state, key);
-    const loaded = stored?.head && loadProgress(stored, stored.head, request.wantsDeadJobs);
-    const error = await written;
-    return error === 'NONE' && loaded ? { errorCode: errorCodes.NONE, ...loaded, hasFenced } : notLoaded(error);
+    const result = (): shareState.LoadShareStateResponse => {
+      const stored = storedOf(group.state, key);
+      if (!stored?.head) return notLoaded('COORDINATOR_NOT_AVAILABLE');
+      return { errorCode: errorCodes.NONE, ...loadProgress(stored, stored.head, request.wantsDeadJobs), hasFenced };
+    };
+    return { ...decision, result };
   }
 
   async write({ writes }: shareState.WriteShareStateRequest): Promise<shareState.WriteShareStateResponse> {
-    const confirmation = this.#options.confirmation();
-    const errors = await Promise.all(
-      writes.map((write) =>
-        confirmation.runOrRefuse(write.key?.groupId ?? '', () => this.#write(write), 'NOT_COORDINATOR'),
-      ),
-    );
-    return { errorCodes: errors.map((error) => errorCodes[error]), storesDeadJobs: true };
+    const step = ({ group }: FoundShareGroup, _: Key, write: shareState.ShareStateWrite): Step<number> => {
+      const decision = writeProgress(group.state, write);
+      if (!decision.ok) return decision;
+      if (write.slots.some(({ ranges }) => ranges.some(awaitsDeadLetter))) this.#remindLater();
+      return { ...decision, result: () => errorCodes.NONE };
+    };
+    const codes = await runSteps(this.#options, writes, step, (error) => errorCodes[error]);
+    return { errorCodes: codes, storesDeadJobs: true };
   }
 
   /** The dead jobs before the new offset stay dead, and the others are delivered again. */
@@ -124,7 +140,8 @@ export class ShareProgress {
       topicById(publisher.image, topicId)?.partitions[partition]?.state?.leader ?? -1;
     const calls = Array.from(groupBy(keys, leaderOf), async ([leaderId, own]) => {
       try {
-        const response = leaderId < 0 ? undefined : await describeShares(leaderId, { keys: own, loads });
+        const response =
+          leaderId < 0 ? undefined : await describeShares(leaderId, { keys: own, loads, checkedGroups: [] });
         for (const [i, one] of response?.partitions.entries() ?? []) {
           if (one.errorCode === errorCodes.NONE) described.set(own[i] as Key, one);
         }
@@ -179,18 +196,6 @@ export class ShareProgress {
     const nextOffset = key.partition < initialPartitions ? resetOffset : logStartOffset;
     const stateEpoch = newStateEpoch(shard);
     return startProgress(group.state, key, { stateEpoch, leaderEpoch, initialPartitions, nextOffset });
-  }
-
-  #write(write: shareState.ShareStateWrite): KafkaErrorName | Promise<KafkaErrorName> {
-    const groupId = write.key?.groupId ?? '';
-    const found = this.#options.shardFor(groupId);
-    if (!found.ok) return found.error;
-    const group = found.shard.shareGroups.get(groupId);
-    if (group === undefined) return 'FENCED_STATE_EPOCH';
-    const decision = writeProgress(group.state, write);
-    if (!decision.ok) return decision.error;
-    if (write.slots.some(({ ranges }) => ranges.some(awaitsDeadLetter))) this.#remindLater();
-    return found.shard.writeShare(group, decision.records);
   }
 
   #remindLater(): void {

@@ -71,10 +71,20 @@ export function copyDeadJobs(
   return records;
 }
 
-/** Fences earlier leaders. An unchanged head is also written, because a replaced coordinator cannot replicate it. */
+/** Fences earlier leaders. */
 export function claimProgress(key: Key, head: Head, leaderEpoch: number): ShareDecision {
   if (leaderEpoch < head.leaderEpoch) return { ok: false, error: 'FENCED_LEADER_EPOCH' };
+  if (leaderEpoch === head.leaderEpoch) return { ok: true, records: [] };
   return { ok: true, records: [headRecord(key, { ...head, leaderEpoch })] };
+}
+
+/** An estimate of what `loadProgress` adds to a response. */
+export function loadedBytesOf(stored: StoredPartition | undefined, wantsDeadJobs = false): number {
+  let bytes = 300;
+  for (const ranges of stored?.slots.values() ?? [])
+    for (const { unfinished } of ranges) bytes += 40 + (unfinished?.length ?? 0);
+  if (wantsDeadJobs) for (const page of stored?.pages.values() ?? []) bytes += page.bytes.length;
+  return bytes;
 }
 
 /** The stored state in the form in which a leader loads it. */

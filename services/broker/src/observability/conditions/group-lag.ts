@@ -4,7 +4,6 @@ import type { GroupCoordinator } from '../../groups/coordinator/group-coordinato
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { hasMembers } from '../committed-topics.ts';
 import type { ClusterHistory } from '../history/cluster-history.ts';
-import { sharePositions } from '../share-positions.ts';
 import { shown } from './condition-text.ts';
 
 /** The samples of two, four and ten minutes at the default interval of the history. */
@@ -65,11 +64,10 @@ function* laggingGroups(
         .some((rate) => rate > 0);
     if (partitions)
       check('consumer', group, topic, { hasMembers: hasMembers(found.shard, group), partitions, isWritten });
-  }
-  for (const { group, topic, partitions } of sharePositions(coordinator, image)) {
+    const queue = found.shard.isShareGroup(group) ? found.shard.committed.shareGroups.get(group) : undefined;
+    const shared = queue?.topics.get(image.topics.get(topic)?.id ?? '')?.size;
     // Long jobs and delayed retries keep a small lag for hours, so only a large and rising lag counts.
-    check('share', group, topic, { hasMembers: false, partitions: partitions.length, isWritten: () => true });
-    yield;
+    if (shared) check('share', group, topic, { hasMembers: false, partitions: shared, isWritten: () => true });
   }
   return lagging;
 }

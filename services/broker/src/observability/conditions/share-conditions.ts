@@ -18,7 +18,7 @@ export function inspectShares(
   { health: { conditions }, runtime: { clock } }: BrokerContext,
   shares: ShareLeader,
 ): void {
-  const isLimited = lasting(() => shares.partitions.some(({ limit }) => limit), limitedMs, clock, 'limited');
+  const isLimited = lasting(() => [...shares.awake].some(({ limit }) => limit), limitedMs, clock, 'limited');
   const limited = inspection(shares, 'must wait for new records', ({ limit }) => limit && limits[limit]);
   conditions.inspect('share-limit-reached', {
     ...isLimited,
@@ -49,11 +49,11 @@ function inspection(
   };
   return {
     trouble: () => {
-      const affected = shares.partitions.filter(reasonOf);
+      const affected = [...shares.awake].filter(reasonOf);
       return affected.length === 0 ? undefined : `a share group ${explain(affected)}`;
     },
     groups: () => {
-      const byTopic = groupBy(shares.partitions.filter(reasonOf), (one) => `${one.partition.topic}/${one.groupId}`);
+      const byTopic = groupBy([...shares.awake].filter(reasonOf), (one) => `${one.partition.topic}/${one.groupId}`);
       return Array.from(byTopic.values(), (affected) => {
         const { groupId: group, partition } = affected[0] as SharePartition;
         return { group, topic: partition.topic, text: `share group ${group} ${explain(affected)}` };

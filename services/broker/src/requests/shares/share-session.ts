@@ -501,8 +501,7 @@ export class ShareSession implements Receiver, Expiring {
     this.#endReservation(entry);
     entry.shared = this.#leader.open(this.groupId, found, settingsOf(this.groupId).reset);
     entry.shared.subscribe(entry);
-    entry.checkCall = entry.shared.store.requireCall();
-    entry.shared.wake();
+    entry.checkCall = entry.shared.check();
     this.#unknown.delete(entry);
     return undefined;
   }

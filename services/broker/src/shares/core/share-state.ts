@@ -255,6 +255,12 @@ export class ShareState {
     return lists.available.offsetsCount + lists.suspect.offsetsCount + handedOver + newCount;
   }
 
+  /** Whether all jobs below the next offset have ended, and nothing is left to store or to admit. */
+  get isSettled(): boolean {
+    const hasUnfinished = this.startOffset < this.#nextOffset || this.deadJobs.counts.requeued > 0;
+    return !hasUnfinished && !this.hasChanges && !this.withholdsNew;
+  }
+
   hasUnfinishedIn(span: Span): boolean {
     const undelivered = Math.min(this.order?.waiting.next(span.firstOffset) ?? Infinity, this.#nextOffset);
     return undelivered <= span.lastOffset || this.#all.overlapping(span).length > 0;

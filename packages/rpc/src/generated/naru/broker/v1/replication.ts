@@ -49,6 +49,8 @@ import {
   ListJobHoldsResponse,
   LoadShareStateRequest,
   LoadShareStateResponse,
+  LoadShareStatesRequest,
+  LoadShareStatesResponse,
   WriteShareStateRequest,
   WriteShareStateResponse,
 } from "./share_state.ts";
@@ -3068,7 +3070,19 @@ export const PeerDefinition = {
       responseStream: false,
       options: {},
     },
-    /** A leader reads the state of a share partition from the group's coordinator, and fences earlier leaders. */
+    /**
+     * A leader reads the state of share partitions from their groups' coordinator, and fences earlier leaders. It needs
+     * the feature `shared_loads`.
+     */
+    loadShareStates: {
+      name: "LoadShareStates",
+      requestType: LoadShareStatesRequest as typeof LoadShareStatesRequest,
+      requestStream: false,
+      responseType: LoadShareStatesResponse as typeof LoadShareStatesResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** The same for one share partition, to or from a broker of 0.9.x. */
     loadShareState: {
       name: "LoadShareState",
       requestType: LoadShareStateRequest as typeof LoadShareStateRequest,

@@ -84,6 +84,15 @@ export interface ShareDeadJobPage {
   jobs: Uint8Array;
 }
 
+export interface LoadShareStatesRequest {
+  loads: LoadShareStateRequest[];
+}
+
+export interface LoadShareStatesResponse {
+  /** In the order of the loads. If their states are large, the coordinator executes only the first ones. */
+  results: LoadShareStateResponse[];
+}
+
 export interface LoadShareStateRequest {
   key: SharePartitionKey | undefined;
   leaderEpoch: number;
@@ -142,8 +151,10 @@ export interface WriteShareStateResponse {
 
 export interface DescribeSharePartitionsRequest {
   keys: SharePartitionKey[];
-  /** The leader also loads the state, in order to write the dead letters that wait. */
+  /** The leader also loads or checks the state, in order to write the dead letters that wait and to drop deleted jobs. */
   loads: boolean;
+  /** The leader checks the state that it has loaded for these groups, because they may have been reset. */
+  checkedGroups: string[];
 }
 
 export interface DescribeSharePartitionsResponse {
@@ -678,6 +689,98 @@ export const ShareDeadJobPage: MessageFns<ShareDeadJobPage> = {
   },
 };
 
+function createBaseLoadShareStatesRequest(): LoadShareStatesRequest {
+  return { loads: [] };
+}
+
+export const LoadShareStatesRequest: MessageFns<LoadShareStatesRequest> = {
+  encode(message: LoadShareStatesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.loads) {
+      LoadShareStateRequest.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LoadShareStatesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLoadShareStatesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.loads.push(LoadShareStateRequest.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseLoadShareStatesResponse(): LoadShareStatesResponse {
+  return { results: [] };
+}
+
+export const LoadShareStatesResponse: MessageFns<LoadShareStatesResponse> = {
+  encode(message: LoadShareStatesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.results) {
+      LoadShareStateResponse.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LoadShareStatesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLoadShareStatesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.results.push(LoadShareStateResponse.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseLoadShareStateRequest(): LoadShareStateRequest {
   return { key: undefined, leaderEpoch: 0, resetOffset: 0, logStartOffset: 0, wantsDeadJobs: undefined };
 }
@@ -1126,7 +1229,7 @@ export const WriteShareStateResponse: MessageFns<WriteShareStateResponse> = {
 };
 
 function createBaseDescribeSharePartitionsRequest(): DescribeSharePartitionsRequest {
-  return { keys: [], loads: false };
+  return { keys: [], loads: false, checkedGroups: [] };
 }
 
 export const DescribeSharePartitionsRequest: MessageFns<DescribeSharePartitionsRequest> = {
@@ -1136,6 +1239,9 @@ export const DescribeSharePartitionsRequest: MessageFns<DescribeSharePartitionsR
     }
     if (message.loads !== false) {
       writer.uint32(16).bool(message.loads);
+    }
+    for (const v of message.checkedGroups) {
+      writer.uint32(26).string(v!);
     }
     return writer;
   },
@@ -1167,6 +1273,14 @@ export const DescribeSharePartitionsRequest: MessageFns<DescribeSharePartitionsR
             }
 
             message.loads = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.checkedGroups.push(reader.string());
             continue;
           }
         }
