@@ -67,6 +67,7 @@ const slow = [
   'tests/simulation/addresses/exchanges.test.ts',
   'tests/simulation/controller/controller-sweep.test.ts',
   'tests/simulation/exhaustive/exhaustive.test.ts',
+  'tests/simulation/groups/aged-state.test.ts',
   'tests/simulation/groups/many-groups.test.ts',
   'tests/simulation/groups/migration-sweep.test.ts',
   'tests/simulation/kafka-wire/share-requests.test.ts',

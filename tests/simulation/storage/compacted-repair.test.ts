@@ -47,7 +47,12 @@ async function start() {
     const cleaner = new LogCleaner({
       runtime,
       logger: silentLogger,
-      settings: { backoffMs: neverMs, dedupeBufferBytes: 100_000, ioBytesPerSecondMax: Number.MAX_SAFE_INTEGER },
+      settings: {
+        backoffMs: neverMs,
+        dedupeBufferBytes: 100_000,
+        stateBytesMin: 1,
+        ioBytesPerSecondMax: Number.MAX_SAFE_INTEGER,
+      },
       logs: () => [logOf(id)],
       highWatermarkOf: (log) => log.logEndOffset,
       permitOf: () => ({ ...permit, nowMs: runtime.clock.wallMs(), isFullyReplicated: true }),

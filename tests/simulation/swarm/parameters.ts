@@ -320,6 +320,7 @@ function drawCluster(seed: number, runs: RunsWithTransactions): Parameters {
       'session.timeout.ms': sessionTimeoutMs,
       'replica.handover.timeout.ms': between(1_000, 5_000, random),
       ...drawBrokerSettings(random),
+      'log.cleaner.state.min.bytes': pick([1_024, 1_024, 8_192, 1_048_576], new SeededRandom(`state logs ${seed}`)),
       'log.journal.bytes': pick(journalSizes, random),
       ...(group === undefined || group.protocol === 'classic' ? {} : serverAssigned(random)),
       ...ambushSettings(weather, random),

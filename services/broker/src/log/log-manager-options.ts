@@ -45,6 +45,8 @@ export interface LogManagerOptions {
   readonly memory?: LogMemory;
   /** Settings of the log cleaner. Without them, compacted logs are never cleaned. */
   readonly cleaner?: CleanerSettings;
+  /** Whether a coordinator replays the logs of the topic. See `StateCleaning`. */
+  readonly isStateTopic?: (topic: string) => boolean;
   /** Returns the high watermark of a log, or undefined if it is unknown. The cleaner stays below it. */
   readonly highWatermarkOf: (log: PartitionLog) => number | undefined;
   /** Returns undefined while the broker starts. Nothing expires and nothing is compacted until then. */

@@ -1,5 +1,5 @@
 import { assert, isDiskError, longWorkOf, sleep, type Timer } from '@naru/runtime';
-import { type CleanerCounts, LogCleaner } from './compaction/cleaner.ts';
+import { type CleanerCounts, LogCleaner, lanes } from './compaction/cleaner.ts';
 import { forEachConcurrently } from './concurrently.ts';
 import { DataDirectories } from './directories/data-directories.ts';
 import { DirectoryStartup } from './directories/directory-startup.ts';
@@ -54,6 +54,7 @@ export class LogManager {
     const registry: LogRegistry = new LogRegistry({
       ...options,
       onFailure: (log, error) => this.directories.failed(error, log && registry.dataDirectoryOf(log) && log),
+      onStateAppended: (log) => this.#cleaner?.stateAppended(log),
     });
     const directories = new DataDirectories(options, registry);
     this.#registry = registry;
@@ -61,7 +62,7 @@ export class LogManager {
     this.#lifecycle = new LogLifecycle(registry, options.runtime, options.logger);
     this.#startup = new DirectoryStartup({ options, registry, directories, lifecycle: this.#lifecycle });
     this.mover = new LogMover(options, registry, directories, (of, work) => this.#change(of, work));
-    const { runtime, logger, highWatermarkOf, gate, cleaner: settings } = options;
+    const { runtime, logger, highWatermarkOf, gate, isStateTopic, cleaner: settings } = options;
     this.#cleaner =
       settings &&
       new LogCleaner({
@@ -69,6 +70,7 @@ export class LogManager {
         logger,
         settings,
         highWatermarkOf,
+        isStateTopic,
         permitOf: (log) => gate()?.compactionOf(log),
         logs: () => this.#registry.logs,
       });
@@ -100,10 +102,11 @@ export class LogManager {
       );
     }
     const { cleaner } = options;
-    if (cleaner !== undefined)
+    if (cleaner === undefined) return manager;
+    for (const lane of lanes)
       manager.#schedule(
         () => cleaner.backoffMs,
-        () => manager.compact(),
+        async () => manager.#cleaner?.clean(lane),
       );
     return manager;
   }
@@ -317,7 +320,7 @@ export class LogManager {
 
   /** Cleans the compacted logs that are dirty enough, one at a time. */
   async compact(): Promise<void> {
-    await this.#cleaner?.clean();
+    for (const lane of lanes) await this.#cleaner?.clean(lane);
   }
 
   /**

@@ -11,8 +11,16 @@ import type { StateFile } from './state/state-file.ts';
 
 type LogRegistryOptions = Pick<
   LogManagerOptions,
-  'runtime' | 'logger' | 'tailBytesMax' | 'deferredBytesMax' | 'memory' | 'onFailure' | 'onDamage' | 'several'
->;
+  | 'runtime'
+  | 'logger'
+  | 'tailBytesMax'
+  | 'deferredBytesMax'
+  | 'memory'
+  | 'onFailure'
+  | 'onDamage'
+  | 'several'
+  | 'isStateTopic'
+> & { readonly onStateAppended: (log: PartitionLog) => void };
 
 /** The open logs of a broker. A log is in all of `#logs`, `#dataDirectoryOf` and `LogDirectory.logs`, or in none. */
 export class LogRegistry {
@@ -69,7 +77,7 @@ export class LogRegistry {
       wasCleanShutdown = false,
     }: { readonly files?: readonly string[]; readonly wasCleanShutdown?: boolean } = {},
   ): Promise<PartitionLog> {
-    const { runtime, logger, onFailure, onDamage, several } = this.#options;
+    const { runtime, logger, onFailure, onDamage, several, isStateTopic, onStateAppended } = this.#options;
     // Until the log is open, the caller finds its damage in `log.damage`, and a failure is thrown.
     let isOpen = false;
     const log: PartitionLog = await PartitionLog.open(
@@ -89,6 +97,7 @@ export class LogRegistry {
         dataDirectoryOf: this.#findDataDirectory,
         onFailure: (error) => isOpen && onFailure(log, error),
         onDamage: (damage) => isOpen && onDamage?.(log, damage),
+        onAppended: isStateTopic?.(state.facts.topic) ? onStateAppended : undefined,
       },
       files,
     );

@@ -56,6 +56,7 @@ export interface PartitionLogOptions extends RecoveryOptions {
   readonly onFailure?: (error: StorageError) => void;
   /** Called when a read finds a corrupt batch (row 21). */
   readonly onDamage?: (damage: LogDamage) => void;
+  readonly onAppended?: ((log: PartitionLog) => void) | undefined;
 }
 
 const [awaited, unawaited]: readonly [AppendKind, AppendKind] = [{ awaitsCommit: true }, { awaitsCommit: false }];
@@ -507,6 +508,7 @@ export class PartitionLog {
     this.#journal.appended(records, syncsEach && !hasGaps);
     // A power failure could keep the batches without their description. `onFailure` reports a failure.
     if (!syncsEach && !this.#state.isSynced) this.flush().catch(() => {});
+    this.#options.onAppended?.(this);
   }
 
   /** Writes what the state must say before these batches are in the active segment (R13). Usually that is nothing. */

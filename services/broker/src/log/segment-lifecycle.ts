@@ -36,6 +36,8 @@ export class SegmentLifecycle {
   readonly #segments: SegmentList;
   readonly #health: LogHealth;
   #truncationEnd: Promise<void> | undefined;
+  #replaysCount = 0;
+  #swap: Promise<boolean> | undefined;
 
   constructor(parts: LogParts, options: SegmentLifecycleOptions) {
     this.#parts = parts;
@@ -196,7 +198,7 @@ export class SegmentLifecycle {
   /**
    * Replaces segments with the cleaned segment that was built from them. Reads of an old segment can continue. Returns
    * false and replaces nothing if the log was truncated (`truncationsCount` has changed), one of the segments was
-   * deleted, the log was closed, or the disk is full. Throws `StorageError`.
+   * deleted, the log is being replayed or was closed, or the disk is full. Throws `StorageError`.
    */
   replaceSegments(
     _: RemovalPermit,
@@ -207,9 +209,29 @@ export class SegmentLifecycle {
   ): Promise<boolean> {
     return this.#exclusive(async () => {
       const hasChanged = this.#bounds.truncations !== truncationsCount || old.some((segment) => segment.isGone);
-      if (this.#health.state.kind !== 'open' || hasChanged) return false;
-      return this.#cleanup.replace(old, cleaned, removals, this.#options.config()['file.delete.delay.ms']);
+      if (this.#health.state.kind !== 'open' || hasChanged || this.isReplaying) return false;
+      this.#swap = this.#cleanup.replace(old, cleaned, removals, this.#options.config()['file.delete.delay.ms']);
+      return this.#swap;
     });
+  }
+
+  get isReplaying(): boolean {
+    return this.#replaysCount > 0;
+  }
+
+  /**
+   * Runs `replay` while no segment is replaced. It could otherwise read a record, and miss the tombstone or the marker
+   * that follows.
+   */
+  async withoutCleaning(replay: () => Promise<void>): Promise<void> {
+    this.#replaysCount++;
+    try {
+      // The cleaner reports a failure.
+      await this.#swap?.catch(() => {});
+      await replay();
+    } finally {
+      this.#replaysCount--;
+    }
   }
 
   /** Saves the state of the producers if enough of it has changed. Throws `StorageError`. */

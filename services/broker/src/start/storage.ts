@@ -1,6 +1,5 @@
 import type { SessionOptions } from '@naru/coordinator-client';
 import { normalizedDirectory } from '../config/data-directories.ts';
-import type { DynamicConfig } from '../config/dynamic-config.ts';
 import { isInternalTopic } from '../controller/core/topic-name.ts';
 import type { CleanerSettings } from '../log/compaction/cleaner.ts';
 import { DataDisks, type StallLimits } from '../log/directories/data-disks.ts';
@@ -86,7 +85,8 @@ export async function openStorage(
     get producerIdExpirationMs() {
       return dynamic.get('producer.id.expiration.ms');
     },
-    ...(config['log.cleaner.enable'] && { cleaner: cleanerSettings(dynamic) }),
+    ...(config['log.cleaner.enable'] && { cleaner: cleanerSettings(context) }),
+    isStateTopic: isInternalTopic,
     memory: context.logMemory,
     highWatermarkOf,
     gate: () => late.gate?.start,
@@ -126,8 +126,9 @@ function severalDirectories({ dynamic, late, disks }: BrokerContext): SeveralDir
 }
 
 /** Each pass of the log cleaner reads the current values. */
-function cleanerSettings(dynamic: DynamicConfig): CleanerSettings {
+function cleanerSettings({ config, dynamic }: BrokerContext): CleanerSettings {
   return {
+    stateBytesMin: config['log.cleaner.state.min.bytes'],
     get backoffMs() {
       return dynamic.get('log.cleaner.backoff.ms');
     },

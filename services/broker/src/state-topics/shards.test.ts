@@ -3,7 +3,7 @@ import { type Shard, Shards, type ShardsOptions } from './shards.ts';
 
 /** This broker has become the leader of a partition, and the first read of its log has failed. */
 async function afterFailedLoad() {
-  const partition = { topic: 'state', index: 0, leaderEpoch: 2, isLeader: true };
+  const partition = { topic: 'state', index: 0, leaderEpoch: 2, isLeader: true, log: { sizeBytes: 0 } };
   const due = new Set<() => void>();
   let loads = 0;
   const open = () => ({
@@ -38,6 +38,21 @@ test.each([
   partition.isLeader = isLeader;
   for (const call of due) call();
   expect(shards.active).toHaveLength(active);
+});
+
+test('a small log is loaded while large ones wait for each other', async () => {
+  const sizes = [1e8, 1e8, 1e8, 1e8, 1e6];
+  const begun: number[] = [];
+  const open = (partition: { index: number }) => ({
+    partition,
+    load: () => new Promise(() => begun.push(partition.index)),
+  });
+  const onLed = (led: (one: object) => void): void => {
+    for (const [index, sizeBytes] of sizes.entries()) led({ topic: 'state', index, log: { sizeBytes } });
+  };
+  new Shards({ topic: 'state', open, replicas: { onLed } } as unknown as ShardsOptions<Shard>);
+  await new Promise(setImmediate);
+  expect(begun).toEqual([0, 1, 2, 4]);
 });
 
 test('closing leaves no timer behind', async () => {

@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { type Clock, longWorkOf, Slots, sleep, type Timer, type Timers } from '@naru/runtime';
+import { type Clock, Slots, sleep, type Timer, type Timers, TurnScheduler } from '@naru/runtime';
 import type { MemoryBudget } from '../memory/budget.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { LeaderConfirmation } from '../replication/leader-confirmation.ts';
@@ -42,6 +42,8 @@ const loadPollMs = 20;
 const reloadMs = 1_000;
 /** Until its tombstones are replayed, a log may hold much more than the state that remains. */
 const loadsMax = 3;
+/** Logs up to this size do not wait for the larger ones. */
+const smallLogBytes = 2 * 1024 * 1024;
 
 /** The shards of an internal topic on this broker: one for each partition that it leads. */
 export class Shards<OwnShard extends Shard> {
@@ -51,11 +53,14 @@ export class Shards<OwnShard extends Shard> {
   /** The last leader epoch that this broker has closed for each partition. The metadata may still name that epoch. */
   readonly #closedEpochs = new Map<number, number>();
   readonly #reloads = new Set<Timer>();
-  readonly #loads = new Slots(loadsMax);
+  readonly #loads = { small: new Slots(loadsMax), large: new Slots(loadsMax) };
+  /** Clients wait for a replay, so it has as much of a turn as their requests. */
+  readonly #turns: TurnScheduler;
   #isClosed = false;
 
   constructor(options: ShardsOptions<OwnShard>) {
     this.#options = options;
+    this.#turns = new TurnScheduler(options);
     this.confirmation = new ShardConfirmation(this, options.leaders);
     options.replicas.onLed((partition) => this.#becameLeader(partition));
   }
@@ -91,7 +96,7 @@ export class Shards<OwnShard extends Shard> {
     current?.close();
     const shard = open(partition);
     this.#shards.set(partition.index, shard);
-    this.#loads
+    this.#loads[partition.log.sizeBytes <= smallLogBytes ? 'small' : 'large']
       .run(() => shard.load(this.#replayOf(shard)))
       .catch((error: unknown) => {
         logger.error({ err: error, topic, partition: partition.index }, 'could not load the state of a coordinator');
@@ -105,7 +110,7 @@ export class Shards<OwnShard extends Shard> {
     const { memory, timers } = this.#options;
     return async (steps) => {
       while (memory.measure().demands('postpone-loads') && !shard.isClosed) await sleep(timers, loadPollMs);
-      await longWorkOf(this.#options).run(steps);
+      await this.#turns.run(steps);
     };
   }
 

@@ -91,7 +91,11 @@ export class StateLog<StateRecord> implements Watcher {
     return this.partition.isLeader && this.partition.leaderEpoch === this.leaderEpoch;
   }
 
-  async load(replay: Replay): Promise<void> {
+  load(replay: Replay): Promise<void> {
+    return this.partition.log.lifecycle.withoutCleaning(() => this.#load(replay));
+  }
+
+  async #load(replay: Replay): Promise<void> {
     const { logger, contents, clock } = this.#options;
     const startedMs = clock.monotonicMs();
     let offset = this.partition.log.logStartOffset;
@@ -118,7 +122,11 @@ export class StateLog<StateRecord> implements Watcher {
     }
     if (this.isClosed) return;
     const tookMs = clock.monotonicMs() - startedMs;
-    logger.debug({ ...this.#label, endOffset: this.#loadEndOffset, tookMs }, `replayed the log of the ${contents}`);
+    const size = { records: this.#replayedCount, bytes: this.partition.log.sizeBytes };
+    logger.debug(
+      { ...this.#label, endOffset: this.#loadEndOffset, ...size, tookMs },
+      `replayed the log of the ${contents}`,
+    );
     this.#phase = 'replayed';
     this.#advance();
   }
@@ -139,6 +147,7 @@ export class StateLog<StateRecord> implements Watcher {
     if (header.isControl) {
       const marker = readMarker(bytes);
       if (marker !== undefined) this.#options.applyMarker?.(marker);
+      if (++this.#replayedCount % recordsPerStep === 0) yield;
       return;
     }
     const producerId = header.isTransactional ? header.producerId : undefined;

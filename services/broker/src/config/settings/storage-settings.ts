@@ -97,6 +97,12 @@ export const compactionSettings = {
     max: 4 * 1024 * mebibyte,
     doc: 'Memory that the log cleaner uses for the keys of one pass, in bytes. Each key takes 24 bytes. The memory is allocated only during a pass.',
   },
+  'log.cleaner.state.min.bytes': {
+    type: 'long',
+    default: mebibyte,
+    min: kibibyte,
+    doc: 'How much history a partition of an internal topic may hold before the log cleaner rolls and cleans it, in bytes. With more tombstones and transaction markers than this, they are kept for only four times log.cleaner.backoff.ms. A larger value makes the failover of a coordinator slower.',
+  },
   'log.cleaner.io.max.bytes.per.second': {
     type: 'double',
     default: Number.MAX_VALUE,

@@ -43,6 +43,8 @@ export interface CleaningRules {
   readonly latestOffset: number;
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
+  /** Tombstones and markers are removed this long before their delete horizon. */
+  readonly earlyMs?: number;
   /** Whether tombstones are retained even after their delete horizon. */
   readonly keepsAllTombstones?: boolean;
   /** Tombstones and markers from this offset on are retained even after their delete horizon. */
@@ -97,7 +99,6 @@ export function filterBatch(
   if (header.isControl) return batch;
   if (header.recordsCount === 0) return withoutRecords(batch, header, mustStay);
   const records = recordsOf(batch, header, rules.onDecompressed);
-  const hasHorizon = (header.attributes & attributeBits.deleteHorizon) !== 0;
   const keepsTombstones = !removesTombstones(header, rules);
   const kept: RecordSpan[] = [];
   let hasTombstones = false;
@@ -108,7 +109,7 @@ export function filterBatch(
   }
   if (kept.length === 0) return withoutRecords(batch, header, mustStay);
   // A tombstone beyond the offset map was not cleaned: older records of its key may still be in the log.
-  const needsHorizon = hasTombstones && !hasHorizon && header.lastOffset <= rules.latestOffset;
+  const needsHorizon = hasTombstones && !hasHorizon(header) && header.lastOffset <= rules.latestOffset;
   if (kept.length === header.recordsCount && !needsHorizon) return batch;
   return rewrite(batch, header, records, kept, needsHorizon ? rules.nowMs + rules.deleteRetentionMs : undefined);
 }
@@ -119,29 +120,28 @@ export function withoutRecords(batch: Uint8Array, header: BatchHeader, mustStay:
   return header.recordsCount === 0 ? batch : emptyBatch(batch, header);
 }
 
+export function hasHorizon(header: BatchHeader): boolean {
+  return (header.attributes & attributeBits.deleteHorizon) !== 0;
+}
+
+function hasExpired(header: BatchHeader, rules: PlainRules): boolean {
+  const { nowMs, earlyMs = 0, unsavedFrom = Number.POSITIVE_INFINITY } = rules;
+  return hasHorizon(header) && header.lastOffset < unsavedFrom && nowMs + earlyMs >= header.baseTimestampMs;
+}
+
 /** Whether the delete horizon of a batch has passed, so that `filterBatch` removes its tombstones. */
 export function removesTombstones(header: BatchHeader, rules: PlainRules): boolean {
-  const { nowMs, keepsAllTombstones, unsavedFrom = Number.POSITIVE_INFINITY } = rules;
-  if (header.lastOffset >= unsavedFrom) return false;
-  const hasHorizon = (header.attributes & attributeBits.deleteHorizon) !== 0;
-  return hasHorizon && nowMs >= header.baseTimestampMs && !keepsAllTombstones;
+  return hasExpired(header, rules) && !rules.keepsAllTombstones;
 }
 
 /**
  * Sets a delete horizon on an obsolete control batch, as for a tombstone. Returns undefined once the horizon has
  * passed.
  */
-export function withDeleteHorizon(
-  batch: Uint8Array,
-  header: BatchHeader,
-  { nowMs, deleteRetentionMs, unsavedFrom = Number.POSITIVE_INFINITY }: PlainRules,
-): Uint8Array | undefined {
-  if ((header.attributes & attributeBits.deleteHorizon) !== 0) {
-    if (header.lastOffset >= unsavedFrom) return batch;
-    return nowMs < header.baseTimestampMs ? batch : undefined;
-  }
+export function withDeleteHorizon(batch: Uint8Array, header: BatchHeader, rules: PlainRules): Uint8Array | undefined {
+  if (hasHorizon(header)) return hasExpired(header, rules) ? undefined : batch;
   const records = recordsOf(batch, header);
-  return rewrite(batch, header, records, [...spansOf(records, header)], nowMs + deleteRetentionMs);
+  return rewrite(batch, header, records, [...spansOf(records, header)], rules.nowMs + rules.deleteRetentionMs);
 }
 
 function isKept(span: RecordSpan, offset: number, rules: CleaningRules, keepsTombstones: boolean): boolean {

@@ -5,6 +5,7 @@ import {
   isDiskShortage,
   RateLimit,
   type Runtime,
+  type Timer,
   WorkerError,
   type Workers,
   workersOf,
@@ -13,8 +14,9 @@ import { isCompacted } from '../log-config.ts';
 import { StorageError } from '../log-errors.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import type { RemovalPermit } from '../removal-permit.ts';
-import { CleaningPass, type PassOptions, type PassResult } from './cleaning-pass.ts';
+import { type Cleaned, CleaningPass, type PassOptions } from './cleaning-pass.ts';
 import { findLogToClean, type LogToClean } from './log-to-clean.ts';
+import { StateCleaning, type StateCleaningSettings } from './state-cleaning.ts';
 
 export interface CompactionPermit extends RemovalPermit, Pick<PassOptions, 'beforeSwap' | 'unsavedFrom'> {
   readonly nowMs: number;
@@ -22,7 +24,7 @@ export interface CompactionPermit extends RemovalPermit, Pick<PassOptions, 'befo
   readonly isFullyReplicated: boolean;
 }
 
-export interface CleanerSettings {
+export interface CleanerSettings extends StateCleaningSettings {
   /** `log.cleaner.backoff.ms`: the delay after a round that left nothing to clean. */
   readonly backoffMs: number;
   /** `log.cleaner.dedupe.buffer.size`: the maximum memory for the offset map. */
@@ -35,6 +37,7 @@ export interface LogCleanerOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'workers'>;
   readonly logger: Logger;
   readonly logs: () => Iterable<PartitionLog>;
+  readonly isStateTopic?: ((topic: string) => boolean) | undefined;
   readonly highWatermarkOf: (log: PartitionLog) => number | undefined;
   /** Returns undefined if the log must not be compacted now. */
   readonly permitOf: (log: PartitionLog) => CompactionPermit | undefined;
@@ -54,12 +57,19 @@ export interface CleanerCounts {
   maxDirtyRatio: number;
 }
 
+/** The logs of the state topics have their own rounds, because a pass over another log can take an hour. */
+export const lanes = ['state', 'topics'] as const;
+type Lane = (typeof lanes)[number];
+
+/** The least time between two rounds that appends have caused. */
+const wakeMs = 1_000;
+
 class Stopped extends Error {}
 
 /**
- * Compacts logs one at a time, starting with the dirtiest. A broker has one cleaner for all its logs. The cleaner
- * reads records on a worker thread, and works only on closed segments of committed records. It blocks other operations
- * on a log only while it swaps files.
+ * Compacts the logs of each lane one at a time, starting with the dirtiest. A broker has one cleaner for all its logs.
+ * The cleaner reads records on a worker thread, and works only on closed segments of committed records. It blocks other
+ * operations on a log only while it swaps files.
  */
 export class LogCleaner {
   readonly counts: CleanerCounts = {
@@ -74,7 +84,10 @@ export class LogCleaner {
   readonly #workers: Workers;
   readonly #uncleanable = new WeakSet<PartitionLog>();
   #isStopped = false;
-  #round: Promise<void> | undefined;
+  readonly #rounds = new Map<Lane, Promise<void>>();
+  readonly #dirtyRatios: Record<Lane, number> = { state: 0, topics: 0 };
+  readonly #states: StateCleaning;
+  #wakeTimer: Timer | undefined;
   readonly #stopping = new AbortController();
   readonly #rate: RateLimit;
 
@@ -82,69 +95,93 @@ export class LogCleaner {
     this.#options = options;
     this.#rate = new RateLimit(options.runtime, () => options.settings.ioBytesPerSecondMax);
     this.#workers = workersOf(options.runtime);
+    this.#states = new StateCleaning(options.settings, options.runtime.clock);
   }
 
   /** Cleans until no log is dirty enough. A call during a round waits for that round. Never rejects. */
-  clean(): Promise<void> {
-    this.#round ??= this.#cleanAll()
-      .catch((error: unknown) => {
-        if (!(error instanceof Stopped)) this.#options.logger.error({ err: error }, 'log cleaner failed');
-      })
-      .finally(() => {
-        this.#round = undefined;
-      });
-    return this.#round;
+  clean(lane: Lane = 'topics'): Promise<void> {
+    const round =
+      this.#rounds.get(lane) ??
+      this.#cleanAll(lane)
+        .catch((error: unknown) => {
+          if (!(error instanceof Stopped)) this.#options.logger.error({ err: error }, 'log cleaner failed');
+        })
+        .finally(() => this.#rounds.delete(lane));
+    this.#rounds.set(lane, round);
+    return round;
+  }
+
+  /** Called after each append to the log of a state topic, which can grow by 100 MiB between two regular rounds. */
+  stateAppended(log: PartitionLog): void {
+    if (this.#wakeTimer !== undefined || this.#isStopped || !this.#states.isOutgrown(log)) return;
+    this.#wakeTimer = this.#options.runtime.timers.after(wakeMs, () => {
+      this.#wakeTimer = undefined;
+      void this.clean('state');
+    });
   }
 
   /** Discards cleaned segments that have not been swapped in. Resolves when the cleaner no longer uses any file. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#stopping.abort(new Stopped());
-    await this.#round;
+    this.#wakeTimer?.cancel();
+    await Promise.all(this.#rounds.values());
   }
 
-  async #cleanAll(): Promise<void> {
-    await this.#closeOldSegments();
+  #logsOf(lane: Lane): PartitionLog[] {
+    const { logs, isStateTopic } = this.#options;
+    return [...logs()].filter(
+      (log) => isCompacted(log.config) && lane === (isStateTopic?.(log.topic) ? 'state' : 'topics'),
+    );
+  }
+
+  async #cleanAll(lane: Lane): Promise<void> {
+    await this.#closeSegments(lane);
     // The round terminates, because each pass either makes progress or excludes its log from the rest of the round.
     const skipped = new Set<PartitionLog>();
-    for (let target = await this.#dirtiest(skipped); target !== undefined; target = await this.#dirtiest(skipped)) {
-      if (!(await this.#cleanLog(target))) skipped.add(target.log);
+    for (;;) {
+      const target = await this.#dirtiest(lane, skipped);
+      if (target === undefined) return;
+      if (!(await this.#cleanLog(lane, target))) skipped.add(target.log);
     }
   }
 
-  /** Rolls old active segments. Otherwise a log that receives no more appends would never be cleaned completely. */
-  async #closeOldSegments(): Promise<void> {
-    for (const log of [...this.#options.logs()]) {
-      if (!isCompacted(log.config)) continue;
+  /** Rolls active segments. Otherwise a log that receives no more appends would never be cleaned completely. */
+  async #closeSegments(lane: Lane): Promise<void> {
+    for (const log of this.#logsOf(lane)) {
+      const ageMsMax = lane === 'state' && this.#states.mustRoll(log) ? Number.NEGATIVE_INFINITY : undefined;
       try {
-        if (log.lifecycle.rollWhenOld(this.#options.runtime.clock.wallMs())) await log.flush();
+        if (log.lifecycle.rollWhenOld(this.#options.runtime.clock.wallMs(), ageMsMax)) await log.flush();
       } catch (error) {
         if (!(error instanceof StorageError)) throw error;
       }
     }
   }
 
-  async #dirtiest(except: ReadonlySet<PartitionLog>): Promise<LogToClean | undefined> {
-    const { logs, highWatermarkOf, permitOf } = this.#options;
+  async #dirtiest(lane: Lane, except: ReadonlySet<PartitionLog>): Promise<LogToClean | undefined> {
+    const { highWatermarkOf, permitOf } = this.#options;
     let best: LogToClean | undefined;
-    this.counts.maxDirtyRatio = 0;
-    for (const log of [...logs()]) {
+    let ratioMax = 0;
+    for (const log of this.#logsOf(lane)) {
       if (this.#isStopped) throw new Stopped();
-      const highWatermark = isCompacted(log.config) ? highWatermarkOf(log) : undefined;
+      const highWatermark = highWatermarkOf(log);
       if (highWatermark === undefined || except.has(log) || this.#uncleanable.has(log)) continue;
       const permit = permitOf(log);
       if (permit === undefined) continue;
       const bounds = { highWatermark, cleanedTo: log.facts.cleanedTo ?? 0, nowMs: permit.nowMs };
-      const target = await this.#guarded(log, () => findLogToClean(log, bounds));
+      const isDue = lane === 'state' && this.#states.isDue(log);
+      const target = await this.#guarded(log, () => findLogToClean(log, bounds, isDue));
       if (target === undefined) continue;
-      this.counts.maxDirtyRatio = Math.max(this.counts.maxDirtyRatio, target.ratio);
+      ratioMax = Math.max(ratioMax, target.ratio);
       if (target.mustClean && target.ratio > (best?.ratio ?? -1)) best = target;
     }
+    this.#dirtyRatios[lane] = ratioMax;
+    this.counts.maxDirtyRatio = Math.max(...Object.values(this.#dirtyRatios));
     return best;
   }
 
   /** Returns false when the log must not be tried again in this round. */
-  async #cleanLog(target: LogToClean): Promise<boolean> {
+  async #cleanLog(lane: Lane, target: LogToClean): Promise<boolean> {
     const { log } = target;
     const { runtime, settings, logger } = this.#options;
     const startMs = runtime.clock.monotonicMs();
@@ -153,6 +190,7 @@ export class LogCleaner {
     const pass = new CleaningPass(target, {
       mapBytesMax: settings.dedupeBufferBytes,
       ...permit,
+      earlyMs: this.#states.earlyMsOf(log),
       workers: this.#workers,
       signal: this.#stopping.signal,
       throttle: (readBytes) => this.#throttle(readBytes),
@@ -166,12 +204,14 @@ export class LogCleaner {
     this.#count(result);
     const { endOffset, bytesBefore, bytesAfter } = result;
     log.cleaned(endOffset);
+    if (lane === 'state') this.#states.cleaned(log, result, permit.isFullyReplicated);
     const tookMs = Math.round(runtime.clock.monotonicMs() - startMs);
-    logger.info({ directory: log.directory, endOffset, bytesBefore, bytesAfter, tookMs }, 'log cleaned');
+    const details = { directory: log.directory, endOffset, bytesBefore, bytesAfter, tookMs };
+    logger[lane === 'state' ? 'debug' : 'info'](details, 'log cleaned');
     return endOffset > target.firstDirtyOffset;
   }
 
-  #count(result: PassResult & { readonly kind: 'cleaned' }): void {
+  #count(result: Cleaned): void {
     this.counts.passes++;
     this.counts.readBytes += result.readBytes;
     this.counts.bytesBefore += result.bytesBefore;

@@ -9,7 +9,7 @@ import { ReadBuffer } from '../segment/read-buffer.ts';
 import { logSuffix, type Segment } from '../segment/segment.ts';
 import { CleanedSegment } from '../segment/segment-swap.ts';
 import { SegmentMatch } from '../state/segment-match.ts';
-import { type PlainRules, removesTombstones, withoutRecords } from './batch-filter.ts';
+import { hasHorizon, type PlainRules, removesTombstones, withoutRecords } from './batch-filter.ts';
 import type { LogToClean } from './log-to-clean.ts';
 import { MarkerFilter } from './marker-filter.ts';
 import { RecordFilter } from './record-filter.ts';
@@ -28,6 +28,8 @@ export interface PassOptions extends RemovalPermit {
   /** `log.cleaner.dedupe.buffer.size`. */
   readonly mapBytesMax: number;
   readonly nowMs: number;
+  /** See `CleaningRules`. */
+  readonly earlyMs: number;
   /** All replicas are in the ISR. */
   readonly isFullyReplicated: boolean;
   /** Awaited before a cleaned segment replaces the records that a backup may be reading. */
@@ -41,14 +43,18 @@ export interface PassOptions extends RemovalPermit {
   readonly throttle: (readBytes: number) => Promise<void>;
 }
 
+export interface Cleaned {
+  readonly kind: 'cleaned';
+  readonly endOffset: number;
+  readonly readBytes: number;
+  readonly bytesBefore: number;
+  readonly bytesAfter: number;
+  /** The part of `bytesAfter` in markers, and in batches whose tombstones a later pass can remove. */
+  readonly expiringBytes: number;
+}
+
 export type PassResult =
-  | {
-      readonly kind: 'cleaned';
-      readonly endOffset: number;
-      readonly readBytes: number;
-      readonly bytesBefore: number;
-      readonly bytesAfter: number;
-    }
+  | Cleaned
   /**
    * The log was truncated or closed, or records were deleted, during the pass. Segments that were swapped are valid;
    * the others are unchanged.
@@ -85,6 +91,7 @@ export class CleaningPass {
   #readBytes = 0;
   #bytesBefore = 0;
   #bytesAfter = 0;
+  #expiringBytes = 0;
 
   constructor(target: LogToClean, options: PassOptions) {
     this.#target = target;
@@ -106,6 +113,7 @@ export class CleaningPass {
       const rules: PlainRules = {
         latestOffset: endOffset - 1,
         nowMs: this.#options.nowMs,
+        earlyMs: this.#options.earlyMs,
         deleteRetentionMs: this.#log.config['delete.retention.ms'],
         // A replica that is catching up may have the old value without the tombstone, and would have to start over.
         keepsAllTombstones: !this.#options.isFullyReplicated,
@@ -119,7 +127,7 @@ export class CleaningPass {
         this.#segmentsInUse = [];
       }
       const counts = { readBytes: this.#readBytes, bytesBefore: this.#bytesBefore, bytesAfter: this.#bytesAfter };
-      return { kind: 'cleaned', endOffset, ...counts };
+      return { kind: 'cleaned', endOffset, ...counts, expiringBytes: this.#expiringBytes };
     } catch (error) {
       if (error instanceof FoundDamage) return { kind: 'damaged', damage: error.damage };
       if (this.#hasLogChanged) return { kind: 'log-changed' };
@@ -232,8 +240,12 @@ export class CleaningPass {
       for (const [index, entry] of keyed.entries()) entry.kept = filtered[index];
       for (const { batch, header, kept } of entries) {
         isChanged ||= kept !== batch;
-        this.#hasRemoved ||= kept !== batch && removesTombstones(header, rules);
-        if (kept !== undefined) cleaned.append(kept, kept === batch ? header : readBatchHeader(kept));
+        const isExpired = removesTombstones(header, rules);
+        this.#hasRemoved ||= kept !== batch && isExpired;
+        if (kept === undefined) continue;
+        const keptHeader = kept === batch ? header : readBatchHeader(kept);
+        if (header.isControl || (hasHorizon(keptHeader) && !isExpired)) this.#expiringBytes += kept.length;
+        cleaned.append(kept, keptHeader);
       }
       cleaned.write();
     }

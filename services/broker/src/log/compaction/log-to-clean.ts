@@ -18,20 +18,23 @@ export interface LogToClean {
   readonly firstDirtyOffset: number;
   /** The dirty ratio: the share of the cleanable bytes that has not been cleaned yet. */
   readonly ratio: number;
-  /** Whether the dirty ratio or `max.compaction.lag.ms` requires a cleaning. */
+  /** Whether the dirty ratio, `max.compaction.lag.ms` or `StateCleaning` requires a cleaning. */
   readonly mustClean: boolean;
 }
 
 /**
  * Corresponds to Kafka's LogCleanerManager.cleanableOffsets. Records at or above the last stable offset are excluded,
  * because they may still be truncated or aborted (L9, row 48). Unflushed records, the active segment and records newer
- * than `min.compaction.lag.ms` are also excluded. Returns undefined if nothing is dirty.
+ * than `min.compaction.lag.ms` are also excluded. Returns undefined if nothing is dirty, unless a pass `isDue`
+ * anyway.
  */
 export async function findLogToClean(
   log: PartitionLog,
   bounds: { readonly highWatermark: number; readonly cleanedTo: number; readonly nowMs: number },
+  isDue: boolean,
 ): Promise<LogToClean | undefined> {
-  if (log.state.kind !== 'open' || log.lifecycle.isTruncating || !isCompacted(log.config)) return undefined;
+  const { isTruncating, isReplaying } = log.lifecycle;
+  if (log.state.kind !== 'open' || isTruncating || isReplaying || !isCompacted(log.config)) return undefined;
   const { truncationsCount } = log;
   const isKnown = bounds.cleanedTo >= log.logStartOffset && bounds.cleanedTo <= log.logEndOffset;
   const firstDirtyOffset = isKnown ? bounds.cleanedTo : log.logStartOffset;
@@ -43,9 +46,14 @@ export async function findLogToClean(
   );
   const dirty = segments.filter((segment) => segment.nextOffset > firstDirtyOffset);
   const [firstDirty] = dirty;
-  if (firstDirty === undefined) return undefined;
+  if (firstDirty === undefined) {
+    // If later segments cannot be cleaned yet, the pass waits for them.
+    if (!isDue || segments.length === 0 || segments.length < log.sealedSegments.length) return undefined;
+    return { log, truncationsCount, segments, firstDirtyOffset, ratio: 0, mustClean: true };
+  }
   const ratio = bytesOf(dirty) / bytesOf(segments);
-  const mustClean = ratio > log.config['min.cleanable.dirty.ratio'] || (await isOverdue(log, firstDirty, bounds.nowMs));
+  const mustClean =
+    isDue || ratio > log.config['min.cleanable.dirty.ratio'] || (await isOverdue(log, firstDirty, bounds.nowMs));
   return { log, truncationsCount, segments, firstDirtyOffset, ratio, mustClean };
 }
 

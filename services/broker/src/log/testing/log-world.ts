@@ -47,6 +47,7 @@ export class LogWorld {
   cleaner: CleanerSettings = {
     backoffMs: 1_000_000,
     dedupeBufferBytes: 1_000_000,
+    stateBytesMin: 10_000,
     ioBytesPerSecondMax: Number.MAX_SAFE_INTEGER,
   };
   /** High watermark of every log; default: the log end offset. */
@@ -96,6 +97,7 @@ export class LogWorld {
       checkpointIntervalMs: 1_000_000,
       retentionIntervalMs: 1_000_000,
       cleaner: this.cleaner,
+      isStateTopic: (topic) => topic.startsWith('__'),
       highWatermarkOf: (log) => this.highWatermark ?? log.logEndOffset,
       gate: () => ({
         agreedMs: nowMs,
