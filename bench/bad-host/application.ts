@@ -9,7 +9,15 @@ import { serveRequests } from '../../tests/harness/faults/agent.ts';
 import { monotonicMs } from '../../tests/harness/faults/monotonic.ts';
 import { createTopic } from '../../tests/harness/topics.ts';
 import { waitUntil } from '../../tests/harness/wait.ts';
-import { assignmentsFrom, awaitBalance, groupCoordinatorOf, idOn, transactionCoordinatorOf } from './placement.ts';
+import {
+  assignmentsFrom,
+  awaitBalance,
+  groupCoordinatorOf,
+  idOn,
+  scheduleCoordinatorOf,
+  transactionCoordinatorOf,
+} from './placement.ts';
+import { fill, fillerValue, type State } from './state.ts';
 
 /** A read and a job begin when their record is sent, and a due record at its due time. */
 export type Kind = 'write' | 'read' | 'commit' | 'transaction' | 'job' | 'due record';
@@ -28,6 +36,7 @@ export interface Setup {
   readonly checkout: string;
   readonly isNaru: boolean;
   readonly warmUpMs: number;
+  readonly state?: State | undefined;
 }
 
 type Request = { readonly id: number } & (
@@ -40,7 +49,8 @@ type Request = { readonly id: number } & (
 const partitions = 6;
 const [writeIntervalMs, otherIntervalMs, scheduleAheadMs] = [25, 200, 500];
 const prefix = randomUUID();
-const topicOf = (kind: Kind): string => `${prefix}-${kind.replace(' ', '-')}`;
+let scheduledTopic: string = randomUUID();
+const topicOf = (kind: Kind): string => (kind === 'due record' ? scheduledTopic : `${prefix}-${kind}`);
 const partitionsOf = (kind: Kind): { topic: string; partition: number }[] =>
   Array.from({ length: partitions }, (_, partition) => ({ topic: topicOf(kind), partition }));
 const recordOf = (kind: Kind, id: number): { topic: string; partition: number; value: string } => ({
@@ -53,6 +63,7 @@ const operations = new Map<string, Operation>();
 const running = (): Operation[] => [...operations.values()].filter(({ endMs }) => endMs === undefined);
 let client: Client;
 let groupId: string;
+let fillersCount = 0;
 /** The factor of all rates. It is higher during the warm-up, and 0 ends the load. */
 let speed = 1;
 
@@ -64,6 +75,11 @@ function end(kind: Kind, id: number, error?: Error): void {
   const operation = operations.get(`${kind} ${id}`);
   if (operation !== undefined && operation.endMs === undefined)
     Object.assign(operation, { endMs: monotonicMs(), error: error?.message });
+}
+
+function arrived(kind: Kind, value: unknown): void {
+  if (String(value) === fillerValue) fillersCount++;
+  else end(kind, Number(value));
 }
 
 async function timed(kind: Kind, id: number, work: () => Promise<unknown>): Promise<void> {
@@ -80,7 +96,7 @@ async function repeat(intervalMs: number, step: (id: number) => unknown): Promis
 async function read(kind: Kind): Promise<void> {
   const consumer = client.consumer({ autoOffsetReset: 'earliest' });
   consumer.assign(partitionsOf(kind));
-  for await (const { value } of consumer) end(kind, Number(value));
+  for await (const { value } of consumer) arrived(kind, value);
 }
 
 /** Records are sent without waiting for earlier ones. Commits and transactions each follow their predecessor. */
@@ -91,7 +107,7 @@ async function startLoad(host: number, isNaru: boolean): Promise<void> {
   const [writer, others] = [client.producer(), client.producer()];
   const committer = client.consumer({ groupId, enableAutoCommit: false });
   committer.assign(partitionsOf('read'));
-  const onSettled = ({ value }: { value: unknown }): void => end('job', Number(value));
+  const onSettled = ({ value }: { value: unknown }): void => arrived('job', value);
   client.worker({ groupId: workersId, topics: [topicOf('job')], concurrency: 10, onSettled }, async () => {});
   void read('read');
   void repeat(writeIntervalMs, (id) => {
@@ -118,14 +134,26 @@ async function startLoad(host: number, isNaru: boolean): Promise<void> {
 }
 
 /** Returns the host that has all roles. */
-async function start({ bootstrapServers, checkout, isNaru, warmUpMs }: Setup): Promise<number> {
+async function start({ bootstrapServers, checkout, isNaru, warmUpMs, state }: Setup): Promise<number> {
   const sdk: { Client: typeof Client } = await import(resolve(checkout, 'services/client/src/index.ts'));
   client = new sdk.Client({ bootstrapServers });
   const host = await awaitBalance(client);
   const topic = { assignments: assignmentsFrom(host, partitions), configs: { 'min.insync.replicas': 2 } };
-  for (const kind of ['read', 'transaction', 'job', 'due record'] as const)
+  for (const kind of ['read', 'transaction', 'job'] as const)
     await createTopic(client, { ...topic, name: topicOf(kind) });
+  if (isNaru) {
+    // The first call creates the internal topic.
+    await client.producer().schedule({ topic: topicOf('read'), value: '' }, { delayMs: 86_400_000 });
+    scheduledTopic = await idOn(host, client, scheduleCoordinatorOf);
+  }
+  await createTopic(client, { ...topic, name: scheduledTopic });
   await startLoad(host, isNaru);
+  if (state !== undefined) {
+    await using filler = new sdk.Client({ bootstrapServers });
+    const owner = { host, groupId, jobsTopic: topicOf('job'), scheduledTopic, fillersCount: () => fillersCount };
+    await fill(filler, state, owner);
+    await awaitBalance(client);
+  }
   speed = 8;
   await delay(warmUpMs);
   speed = 1;
@@ -167,7 +195,7 @@ async function verify(): Promise<void> {
   await waitUntil(() => running().length === 0, 60_000);
   const faults = describeFaults({ 'never finished': running().map(({ kind, id }) => `${kind} ${id}`) });
   faults.push(...(await Promise.all([faultsOfLog('write', 'read'), faultsOfLog('transaction', 'transaction')])).flat());
-  const [committed] = await client.admin().listGroupOffsets(groupId);
+  const committed = (await client.admin().listGroupOffsets(groupId)).find(({ topic }) => topic === topicOf('read'));
   const expected = Number(acknowledged('commit').at(-1));
   if (!(Number(committed?.offset) >= expected)) faults.push(`the offset is ${committed?.offset}, not ${expected}`);
   if (faults.length > 0) throw new Error(faults.join('; '));

@@ -5,6 +5,7 @@ import type { HostedCluster } from './clusters.ts';
 import { limitProcessor } from './cpu-limit.ts';
 import type { Flood } from './flood.ts';
 import { endpointOf, endpoints, hostIds, type Site } from './site.ts';
+import type { State } from './state.ts';
 
 export interface Scene {
   readonly site: Site;
@@ -21,6 +22,8 @@ type Injection = (scene: Scene) => unknown;
 export interface Case {
   readonly title: string;
   readonly inject: Injection;
+  /** Only Naru runs a case with a state. */
+  readonly state?: State;
   /** A load that begins before the fault. */
   readonly background?: Injection;
   /** The aim for the longest operation. The default is 3. */
@@ -162,6 +165,18 @@ const alsoUnderLoad = ['sync-300', 'hung-disk', 'starved', 'packet-loss', 'froze
 export const badHostCases: Readonly<Record<string, Case>> = {
   ...quietCases,
   ...Object.fromEntries(alsoUnderLoad.map((name) => [`${name}-busy`, underLoad(quietCases[name] as Case)])),
+  'killed-aged': {
+    title: 'One host is killed, after two days of commits',
+    state: { commits: 38_000, transactions: 5_000, finishedJobs: 20_000, deliveredRecords: 50_000 },
+    inject: killed,
+  },
+  'killed-large': {
+    title: 'One host is killed, with a large state',
+    state: { groups: 2_000, transactionalIds: 3_000, waitingRecords: 80_000 },
+    inject: killed,
+  },
+  'killed-wide': { title: 'One host is killed, with 2,000 partitions', state: { partitions: 2_000 }, inject: killed },
+  'frozen-wide': { title: 'One host is frozen, with 2,000 partitions', state: { partitions: 2_000 }, inject: frozen },
   'sync-300-in-turn': {
     title: 'Syncs of one host take 300 ms longer, two seconds after those of another',
     prelude: slowSyncsOfNeighbour,

@@ -1,5 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Client } from '@naru/client';
+import { partitionOf } from '../../services/broker/src/state-topics/key-partition.ts';
+import { partitionsOf } from '../../tests/harness/topics.ts';
 import { waitUntil } from '../../tests/harness/wait.ts';
 
 /** Replicas on all three brokers. The leaders rotate, beginning with `host`. */
@@ -37,7 +39,13 @@ export async function transactionCoordinatorOf(client: Client, id: string): Prom
   return (await client.admin().describeTransactions([id]).settled())[0]?.coordinator;
 }
 
-/** Finds a new group id or transactional id that `host` coordinates. */
+/** The internal topic must exist. */
+export async function scheduleCoordinatorOf(client: Client, topic: string): Promise<number | undefined> {
+  const partitions = await partitionsOf(client, '__naru_schedules');
+  return partitions[partitionOf(topic, partitions.length)]?.replicas[0];
+}
+
+/** Finds a new group id, transactional id or topic name that `host` coordinates. */
 export async function idOn(host: number, client: Client, coordinatorOf: typeof groupCoordinatorOf): Promise<string> {
   for (let attempt = 0; attempt < 100; attempt++) {
     const id = randomUUID();

@@ -1,6 +1,6 @@
 /** The service of three hosts while the one with all roles is slow or silent, and controls that must move no role. */
 
-import { writeFileSync } from 'node:fs';
+import { globSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { delay, monotonicMs } from '../../tests/harness/faults/monotonic.ts';
 import { client } from '../../tests/harness/faults/network.ts';
@@ -65,10 +65,11 @@ async function compare(cases: Readonly<Record<string, Case>>, duringMs: number, 
     for (const name of names) {
       using _ = cases[name]?.disk && modelGp3(cases[name].disk);
       await using cluster = await startHostedNaru(site, { checkout, name: `${system}-${name}`, brokerSettings });
-      await run(system, name, cluster, { checkout });
+      await run(system, name, cluster, { checkout, state: cases[name]?.state });
     }
   }
-  const compared = names.filter((name) => (options.cases ? !cases[name]?.isControl : kafkaCases.includes(name)));
+  const isComparable = (name: string): boolean => !cases[name]?.isControl && cases[name]?.state === undefined;
+  const compared = names.filter((name) => (options.cases ? isComparable(name) : kafkaCases.includes(name)));
   if (withKafka && systems.has('kafka') && compared.length > 0) {
     await ifKafkaIsAvailable('Kafka', async () => {
       await using cluster = await startHostedKafka(site);
@@ -98,6 +99,7 @@ async function measure(
   const scene = { site, cluster, host, fault, notes };
   if (background !== undefined) await Promise.all([background(scene), delay(2 * warmUpMs)]);
   const busySeconds = (): number => mainThreadSecondsOf([cluster.brokerPids.get(host) ?? Number.NaN]);
+  const others = [...cluster.brokerPids].flatMap(([id, pid]) => (id === host ? [] : pid));
   const [before, healthyMs, earlierSeconds] = [await cluster.changes(), monotonicMs(), busySeconds()];
   await delay(plan.beforeMs);
   const healthyEndMs = monotonicMs();
@@ -105,7 +107,12 @@ async function measure(
   await prelude?.(scene);
   const faultMs = monotonicMs();
   notes.push(`host ${host} at ${new Date().toISOString()}`);
+  if (plan.state !== undefined)
+    notes.push(`${stateMebibytesOf(directory, host).toFixed(1)} MiB in its internal topics`);
+  const othersSeconds = mainThreadSecondsOf(others);
   await Promise.all([inject(scene), delay(plan.duringMs)]);
+  if (plan.isNaru)
+    notes.push(`${(mainThreadSecondsOf(others) - othersSeconds).toFixed(2)} s on the other brokers' main threads`);
   const operations = await application.request<Operation[]>({ command: 'stop', timeoutMs: overtimeMs });
   const healedMs = monotonicMs();
   await fault.disposeAsync();
@@ -125,6 +132,11 @@ async function measure(
   console.log(`  ${[...detailsOf(measurement), summary].join('\n  ')}`);
   await application.request({ command: 'verify' });
   return measurement;
+}
+
+function stateMebibytesOf(directory: string, host: number): number {
+  const files = globSync(join(directory, `broker-${host}/data/__*/*.log`));
+  return files.reduce((sum, file) => sum + (statSync(file, { throwIfNoEntry: false })?.size ?? 0), 0) / 2 ** 20;
 }
 
 /** One case on the system with this title. */
