@@ -1,6 +1,7 @@
 // `--only survey`: times everything that users call, and prints the worst rows first.
 import { SeededRandom } from '../../packages/runtime/src/simulated/seeded-random.ts';
 import type { Figure } from '../report.ts';
+import { surveyAdmin } from './admin.ts';
 import { surveyGrpc, surveyKafkaProtocol } from './apis.ts';
 import { surveyJavaClient } from './java-client.ts';
 import { rank, rowOf } from './ranking.ts';
@@ -18,6 +19,7 @@ const parts: Readonly<Record<string, SurveyPart>> = {
   kafka: surveyKafkaProtocol,
   grpc: surveyGrpc,
   java: surveyJavaClient,
+  admin: surveyAdmin,
 };
 
 const causesOf = (error: unknown): string =>
