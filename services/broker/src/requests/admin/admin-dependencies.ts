@@ -105,6 +105,22 @@ export async function asController<Done>(
   }
 }
 
+/** A large request queues its changes in slices, so that it neither blocks the event loop nor delays other changes. */
+const changesQueuedMax = 250;
+
+/** Changes that are queued together share the controller's writes. The results are in the order of the items. */
+export async function changeEach<Item, Result>(
+  items: readonly Item[],
+  change: (item: Item, index: number) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = [];
+  for (let from = 0; from < items.length; from += changesQueuedMax) {
+    const slice = items.slice(from, from + changesQueuedMax);
+    results.push(...(await Promise.all(slice.map((item, i) => change(item, from + i)))));
+  }
+  return results;
+}
+
 const notController: Refusal = { ok: false, error: 'NOT_CONTROLLER', message: 'This broker is not the controller.' };
 
 export function topicResult(name: string, result: TopicDone | Refusal): broker.TopicResult {

@@ -36,6 +36,7 @@ import {
   type AdminDependencies,
   asController,
   awaitVisibleBriefly,
+  changeEach,
   controllerTimeout,
   deadlineOf,
   duplicatesOf,
@@ -229,25 +230,31 @@ function overridesOf(image: MetadataImage, resource: broker.ConfigResource | und
   return image.topics.get(name)?.config;
 }
 
-/** Alterations take turns, so that no other one comes between reading a list and writing its edited value. */
-const lastAlterations = new WeakMap<ControllerTerm, Promise<unknown>>();
+/** Alterations of a resource take turns, so that none comes between reading a list and writing its edited value. */
+const lastAlterations = new WeakMap<ControllerTerm, Map<string, Promise<unknown>>>();
+
+function inTurn<Result>(term: ControllerTerm, key: string, alter: () => Promise<Result>): Promise<Result> {
+  const last = lastAlterations.get(term) ?? new Map<string, Promise<unknown>>();
+  const altered: Promise<Result> = (last.get(key)?.then(alter, alter) ?? alter()).finally(() => {
+    if (last.get(key) === altered) last.delete(key);
+  });
+  lastAlterations.set(term, last.set(key, altered));
+  return altered;
+}
 
 /** Runs on the controller. */
 export async function alterConfigsAtController(
   controller: Controller,
   request: broker.AlterConfigsRequest,
 ): Promise<broker.AlterConfigsResponse> {
-  const results: broker.ConfigDescription[] = [];
-  for (const alteration of request.resources) {
+  const results = await changeEach(request.resources, async (alteration) => {
     const { resource } = alteration;
-    const result = await asController<{ readonly ok: true }>(controller, (term) => {
-      const alter = () => alterCurrent(term, alteration, request.validateOnly);
-      const altered = lastAlterations.get(term)?.then(alter, alter) ?? alter();
-      lastAlterations.set(term, altered);
-      return altered;
-    });
-    results.push(result.ok ? describe(resource, 'NONE', '') : describe(resource, result.error, result.message));
-  }
+    const key = resource?.type === 'broker' ? 'broker' : `${resource?.type}:${resource?.name}`;
+    const result = await asController<{ readonly ok: true }>(controller, (term) =>
+      inTurn(term, key, () => alterCurrent(term, alteration, request.validateOnly)),
+    );
+    return result.ok ? describe(resource, 'NONE', '') : describe(resource, result.error, result.message);
+  });
   return { results };
 }
 

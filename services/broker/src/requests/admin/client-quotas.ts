@@ -17,6 +17,7 @@ import {
   type AdminDependencies,
   asController,
   awaitVisibleBriefly,
+  changeEach,
   controllerTimeout,
   deadlineOf,
 } from './admin-dependencies.ts';
@@ -161,18 +162,16 @@ async function alterClientQuotasAtController(
   controller: Controller,
   { alterations, validateOnly }: quotas.AlterClientQuotasRequest,
 ): Promise<quotas.AlterClientQuotasResponse> {
-  const results: quotas.QuotaResult[] = [];
-  for (const [i, alteration] of alterations.entries()) {
+  const results = await changeEach(alterations, async (alteration, i) => {
     if (i >= alterationsMax) {
       const message = `One request can change the quotas of at most ${alterationsMax} entities.`;
-      results.push(resultOf(refuse('INVALID_REQUEST', message)));
-      continue;
+      return resultOf(refuse('INVALID_REQUEST', message));
     }
     const done = await asController<{ readonly ok: true }>(controller, (term) =>
       term.change(({ image }, guard) => planAlterClientQuota(image, toAlteration(alteration), guard), { validateOnly }),
     );
-    results.push(resultOf(done));
-  }
+    return resultOf(done);
+  });
   return { results };
 }
 

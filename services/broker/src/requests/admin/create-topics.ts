@@ -16,6 +16,7 @@ import {
   asController,
   awaitVisible,
   awaitVisibleBriefly,
+  changeEach,
   controllerTimeout,
   deadlineOf,
   duplicatesOf,
@@ -178,9 +179,6 @@ function hasLeaders(image: MetadataImage, topicId: string): boolean {
   });
 }
 
-/** A large request queues its topics in slices, so that it neither blocks the event loop nor delays other changes. */
-const topicsQueuedMax = 500;
-
 /** Runs on the controller. */
 export async function createTopicsAtController(
   controller: Controller,
@@ -217,12 +215,7 @@ export async function createTopicsAtController(
       await asController(controller, (term) => term.createTopic(spec, request.validateOnly)),
     );
   };
-  const topics: broker.TopicResult[] = [];
-  for (let from = 0; from < request.topics.length; from += topicsQueuedMax) {
-    const slice = request.topics.slice(from, from + topicsQueuedMax);
-    topics.push(...(await Promise.all(slice.map((topic, i) => create(topic, from + i)))));
-  }
-  return { topics };
+  return { topics: await changeEach(request.topics, create) };
 }
 
 /** For a client that may create a topic, but not describe its settings. */

@@ -18,6 +18,7 @@ import {
   type AdminDependencies,
   asController,
   awaitVisibleBriefly,
+  changeEach,
   controllerTimeout,
   deadlineOf,
 } from './admin-dependencies.ts';
@@ -138,7 +139,7 @@ async function alterPartitionReassignmentsAtController(
   request: broker.AlterPartitionReassignmentsRequest,
 ): Promise<broker.AlterPartitionReassignmentsResponse> {
   const outcomes = new Map<broker.PartitionReassignment, broker.PartitionResult>();
-  for (const [name, wanted] of groupBy(request.partitions, (each) => each.topic)) {
+  await changeEach([...groupBy(request.partitions, (each) => each.topic)], async ([name, wanted]) => {
     const moves = wanted.map(({ partition, target, cancel }): PartitionMove => {
       return { partition, target: cancel ? undefined : target };
     });
@@ -158,7 +159,7 @@ async function alterPartitionReassignmentsAtController(
     for (const [index, each] of wanted.entries()) {
       outcomes.set(each, partitionResult(each, plan.ok ? plan.results[index]?.refusal : plan));
     }
-  }
+  });
   return { partitions: request.partitions.map((each) => outcomes.get(each) as broker.PartitionResult) };
 }
 

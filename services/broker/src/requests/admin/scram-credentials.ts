@@ -29,6 +29,7 @@ import type { RequestDependencies } from '../request-dependencies.ts';
 import {
   asController,
   awaitVisibleBriefly,
+  changeEach,
   controllerTimeout,
   deadlineOf,
   duplicatesOf,
@@ -129,8 +130,7 @@ async function alterScramCredentialsAtController(
   controller: Controller,
   request: broker.AlterUserScramCredentialsRequest,
 ): Promise<broker.AlterUserScramCredentialsResponse> {
-  const users: broker.UserResult[] = [];
-  for (const [user, alterations] of groupBy(request.alterations, (one) => one.user)) {
+  const users = await changeEach([...groupBy(request.alterations, (one) => one.user)], async ([user, alterations]) => {
     const result = await asController<{ readonly ok: true }>(controller, (term) =>
       term.change(({ image }, guard, isRepeat) => {
         // A repeated removal finds nothing, because the first attempt was successful.
@@ -141,8 +141,8 @@ async function alterScramCredentialsAtController(
         );
       }),
     );
-    users.push(result.ok ? resultOf(user, 'NONE', '') : resultOf(user, result.error, result.message));
-  }
+    return result.ok ? resultOf(user, 'NONE', '') : resultOf(user, result.error, result.message);
+  });
   return { users };
 }
 
