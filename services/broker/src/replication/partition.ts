@@ -318,13 +318,14 @@ export class Partition {
 
   /**
    * Moves the log start offset of a leader, at most to the high watermark, because uncommitted records are never
-   * deleted. Followers learn of it from their fetches. See `StartGate.deleteBefore`.
+   * deleted. The waiting fetches of followers are answered at once. See `StartGate.deleteBefore`.
    */
   async deleteRecordsBefore(offset: number): Promise<boolean> {
     assert(offset <= this.state.highWatermark, 'only committed records are deleted');
     const isRecorded = await this.#options.gate.start.deleteBefore(this.log, offset, 'a request');
     this.replica.logStartMoved();
     this.followerLogStarts.watchers.wakeAll();
+    this.highWatermarkWatchers.wakeAll();
     return isRecorded;
   }
 

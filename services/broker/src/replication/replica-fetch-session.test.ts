@@ -164,7 +164,14 @@ describe('requests and responses contain only the changes', () => {
     ]);
   });
 
-  test('a new log start offset is sent at the end of the wait at the latest', async () => {
+  test.each([
+    ['a request is sent at once', 1, (partition: Partition) => partition.deleteRecordsBefore(3)],
+    [
+      'retention is sent at the end of the wait',
+      600,
+      ({ log }: Partition) => log.lifecycle.deleteRecordsBefore(permit, 3),
+    ],
+  ])('a new log start offset from %s', async (_, withinMs, remove) => {
     const leader = await Leader.start(2);
     leader.append(0, 5);
     leader.request([{ partition: 0, fetchOffset: 5 }], { wantData: false });
@@ -172,8 +179,8 @@ describe('requests and responses contain only the changes', () => {
     leader.request([]);
     await leader.run(600);
     leader.request([]);
-    await leader.world.complete((leader.partitions[0] as Partition).deleteRecordsBefore(3));
-    await leader.run(600);
+    await leader.world.complete<unknown>(remove(leader.partitions[0] as Partition));
+    await leader.run(withinMs);
     expect(leader.responses.at(-1)).toMatchObject([{ partition: 0, logStartOffset: 3 }]);
   });
 

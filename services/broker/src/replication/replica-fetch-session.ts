@@ -134,10 +134,10 @@ export class ReplicaFetchSession implements Expiring {
   #ready = new Set<FollowedPartition>();
   /**
    * Partitions whose high watermark or log start offset may differ from the value last sent. Such a change alone does
-   * not trigger a response, unless consumers read the partition from the follower.
+   * not trigger a response, unless consumers read the partition from the follower, or a request has moved the start.
    */
   #moved = new Set<FollowedPartition>();
-  /** Consumers of the follower are waiting for a high watermark in `#moved`. */
+  /** Clients are waiting until the follower has an offset in `#moved`. */
   #isHighWatermarkDue = false;
   /** The positions that were rejected since the last response. */
   #rejections: PartitionResponse[] = [];
@@ -175,7 +175,7 @@ export class ReplicaFetchSession implements Expiring {
   expired(): void {
     this.#slot = undefined;
     if (this.#pending === undefined) return;
-    // A change of the log start offset wakes no watcher.
+    // Retention wakes no watcher.
     for (const followed of this.#active) if (followed.hasUnsentOffsets) this.#moved.add(followed);
     this.#respond(this.#pending);
   }
@@ -214,7 +214,9 @@ export class ReplicaFetchSession implements Expiring {
     },
     onHighWatermark: (followed: FollowedPartition): void => {
       this.#moved.add(followed);
-      if (!followed.position.hasConsumers) return;
+      // A request that has deleted records waits for the follower.
+      const hasNewStart = followed.partition.localStartOffset > Math.max(0, followed.sentLogStartOffset);
+      if (!followed.position.hasConsumers && !hasNewStart) return;
       this.#isHighWatermarkDue = true;
       if (this.#pending !== undefined) this.#options.turnEnd.schedule(this.#respondIfReady);
     },
