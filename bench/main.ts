@@ -38,11 +38,9 @@ import { benchSchedules } from './workloads/schedules.ts';
 import { benchMemory, benchSdk } from './workloads/sdk.ts';
 import { benchServer } from './workloads/server.ts';
 import { benchShareConsumers } from './workloads/share-consumers.ts';
-import { benchSqlSink } from './workloads/sql-sink.ts';
 import { benchStart } from './workloads/start.ts';
 import { benchStreams } from './workloads/streams.ts';
 import { benchTransactions } from './workloads/transactions.ts';
-import { benchVerify } from './workloads/verify.ts';
 import { benchBacklogMemory, benchBesideBullMq, benchWorkers } from './workloads/workers.ts';
 
 guardRun();
@@ -133,8 +131,6 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   capture: () => benchCapture(scale),
   'connect-files': () => benchConnectFiles(loadOptions),
   'connect-plugins': () => benchConnectPlugins(loadOptions),
-  'sql-sink': () => benchSqlSink(loadOptions),
-  verify: () => benchVerify(scale),
   scaling: benchScaling,
   sdk: withLimits(benchSdk),
   reading: () => benchReading(loadOptions),

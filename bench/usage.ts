@@ -22,9 +22,14 @@ export function compilerSecondsOf(pids: readonly number[]): number {
   });
 }
 
-function secondsIn(stat: string): number {
+/** The CPU time of the descendants that have exited and were waited for. */
+export function exitedChildrenSeconds(pid: number): number {
+  return secondsIn(read(pid, 'stat'), 13);
+}
+
+function secondsIn(stat: string, userField = 11): number {
   const fields = stat.split(') ').at(-1)?.split(' ') ?? [];
-  return (Number(fields[11]) + Number(fields[12])) / 100;
+  return (Number(fields[userField]) + Number(fields[userField + 1])) / 100;
 }
 
 /** The write requests that the block device of a directory has completed, for all processes. */

@@ -3,6 +3,8 @@ import { SeededRandom } from '../../packages/runtime/src/simulated/seeded-random
 import type { Figure } from '../report.ts';
 import { surveyAdmin } from './admin.ts';
 import { surveyGrpc, surveyKafkaProtocol } from './apis.ts';
+import { surveyCommands } from './commands.ts';
+import { surveyConnectors } from './connectors.ts';
 import { surveyJavaClient } from './java-client.ts';
 import { rank, rowOf } from './ranking.ts';
 import type { SurveyPart, Timing } from './timing.ts';
@@ -20,6 +22,8 @@ const parts: Readonly<Record<string, SurveyPart>> = {
   grpc: surveyGrpc,
   java: surveyJavaClient,
   admin: surveyAdmin,
+  commands: surveyCommands,
+  connectors: surveyConnectors,
 };
 
 const causesOf = (error: unknown): string =>
