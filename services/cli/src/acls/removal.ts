@@ -1,5 +1,5 @@
 import { createInterface } from 'node:readline';
-import type { AclBindingFilter, Admin } from '@naru/client';
+import { type AclBindingFilter, type Admin, orThrow } from '@naru/client';
 import { CommandError } from '../command.ts';
 import { remark } from '../flags.ts';
 import type { Selected } from './acl-flags.ts';
@@ -8,21 +8,28 @@ import { bindingText, entryLines, patternText } from './acl-text.ts';
 /** The removed ACLs are named on standard error, because Kafka's tool prints only its questions. */
 export async function removeAcls(admin: Admin, selected: readonly Selected[], isForced: boolean): Promise<number> {
   for (const filter of selected.flatMap(filtersOf)) await rejectStraySpace(admin, filter);
-  const input = isForced ? undefined : createInterface({ input: process.stdin });
-  const answers = input?.[Symbol.asyncIterator]();
+  if (isForced) return remove(admin, selected);
+  const input = createInterface({ input: process.stdin });
+  const answers = input[Symbol.asyncIterator]();
   try {
-    for (const one of selected) {
-      if (answers !== undefined && !(await confirms(questionFor(one), answers))) continue;
-      const outcomes = await admin.deleteAcls(filtersOf(one)).settled();
-      const removed = new Set(outcomes.flatMap(({ acls }) => acls.map(bindingText)));
-      for (const text of removed) remark(`Removed ACL ${text}.`);
-      const error = outcomes.find((outcome) => outcome.error)?.error;
-      if (error !== undefined) throw error;
-      if (removed.size === 0) remark(`No ACL of \`${patternText(one.pattern)}\` matches, so none was removed.`);
-    }
+    for (const one of selected) if (await confirms(questionFor(one), answers)) await remove(admin, [one]);
   } finally {
-    input?.close();
+    input.close();
   }
+  return 0;
+}
+
+async function remove(admin: Admin, selected: readonly Selected[]): Promise<number> {
+  const outcomes = await admin.deleteAcls(selected.flatMap(filtersOf)).settled();
+  let next = 0;
+  for (const one of selected) {
+    const own = filtersOf(one).flatMap(() => outcomes[next++] ?? []);
+    const removed = new Set(own.flatMap(({ acls }) => acls.map(bindingText)));
+    for (const text of removed) remark(`Removed ACL ${text}.`);
+    if (removed.size === 0 && !own.some(({ error }) => error))
+      remark(`No ACL of \`${patternText(one.pattern)}\` matches, so none was removed.`);
+  }
+  orThrow(outcomes);
   return 0;
 }
 

@@ -6,8 +6,9 @@ import {
   ThrottlingQuotaExceededError,
 } from '@naru/client';
 import { type Runtime, sleep } from '@naru/runtime';
+import { batchesOf } from '../batches.ts';
 import type { ClusterFile, Located } from './cluster-file.ts';
-import { batchesOf, batchSize } from './cluster-state.ts';
+import { batchSize } from './cluster-state.ts';
 import type { Logins } from './logins.ts';
 import { type Change, type Plan, type PlanFlags, planChanges } from './plan.ts';
 import type { Mistake } from './yaml-values.ts';

@@ -7,6 +7,7 @@ import {
   type ScramMechanismName,
 } from '@naru/client';
 import { errorCodes } from '@naru/kafka-protocol';
+import { batchesOf } from '../batches.ts';
 
 export interface TopicState {
   readonly name: string;
@@ -23,10 +24,6 @@ export interface UserState {
 
 /** Brokers handle the items of a request one after another, within one timeout. */
 export const batchSize = 100;
-
-export function* batchesOf<T>(items: readonly T[], size: number): Generator<T[]> {
-  for (let start = 0; start < items.length; start += size) yield items.slice(start, start + size);
-}
 
 /** Omits the internal topics of the brokers. */
 export async function readTopics(admin: Admin): Promise<TopicState[]> {

@@ -13,6 +13,7 @@ import {
 } from '../acls/acl-flags.ts';
 import { bindingText, entryLines, patternText } from '../acls/acl-text.ts';
 import { removeAcls } from '../acls/removal.ts';
+import { readEach } from '../batches.ts';
 import { type Command, CommandError } from '../command.ts';
 import { withClient } from '../connection.ts';
 import { parseFlags, remark, UsageError } from '../flags.ts';
@@ -56,7 +57,7 @@ function workOf(values: Values): (admin: Admin) => Promise<number> {
 }
 
 async function add(admin: Admin, selected: readonly Selected[]): Promise<number> {
-  // Each resource has its own request, so all are checked first. Only the brokers know the users.
+  // The brokers would add the valid ones, so all are checked first. Only the brokers know the users.
   const { aclProblem } = await import('../acls/unmatchable.ts');
   for (const { pattern, entries } of selected) {
     const problems = entries.map((entry) =>
@@ -64,25 +65,32 @@ async function add(admin: Admin, selected: readonly Selected[]): Promise<number>
     );
     if (problems.some(Boolean)) throw new CommandError(`Nothing was added. ${problems.find(Boolean)}`);
   }
-  for (const { pattern, entries } of selected) {
-    const existing = new Set((await admin.describeAcls({ pattern })).map(bindingText));
+  const existing = new Set<string>();
+  const all: AclBinding[] = [];
+  for await (const [{ pattern, entries }, acls] of readEach(selected, ({ pattern }) =>
+    admin.describeAcls({ pattern }),
+  )) {
+    for (const acl of acls) existing.add(bindingText(acl));
     const bindings = entries.map((entry) => ({ pattern: pattern as ResourcePattern, entry }));
     const added = bindings.filter((binding) => !existing.has(bindingText(binding)));
     for (const binding of bindings) {
-      if (!added.includes(binding)) process.stdout.write(`Acl ${bindingText(binding)} already exists.\n`);
+      if (existing.has(bindingText(binding))) process.stdout.write(`Acl ${bindingText(binding)} already exists.\n`);
     }
     if (added.length === 0) continue;
     const lines = entryLines(added.map(({ entry }) => entry));
     process.stdout.write(`Adding ACLs for resource \`${patternText(pattern)}\`: \n ${lines}\n\n`);
-    await admin.createAcls(added).orThrow();
+    for (const binding of added) existing.add(bindingText(binding));
+    all.push(...added);
   }
+  if (all.length > 0) await admin.createAcls(all).orThrow();
   return 0;
 }
 
 async function list(admin: Admin, patterns: readonly PatternFilter[], principals: readonly string[]): Promise<number> {
   const filters = patterns.length === 0 ? [{}] : patterns.map((pattern) => ({ pattern }));
   const found = new Map<string, AclBinding>();
-  for (const filter of filters) for (const acl of await admin.describeAcls(filter)) found.set(bindingText(acl), acl);
+  for await (const [, acls] of readEach(filters, (filter) => admin.describeAcls(filter)))
+    for (const acl of acls) found.set(bindingText(acl), acl);
   const acls = [...found.values()];
   if (principals.length === 0) print(acls);
   for (const principal of principals) {

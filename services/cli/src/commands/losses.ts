@@ -1,4 +1,5 @@
 import { type Admin, AuthorizationError, UnsupportedVersionError } from '@naru/client';
+import { readEach } from '../batches.ts';
 import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
 import { type FlagValues, parseFlags, UsageError } from '../flags.ts';
@@ -28,12 +29,13 @@ async function printLosses(admin: Admin, { group: named, clear }: FlagValues<typ
   const unknown = named.find((id) => !listed.includes(id));
   if (unknown !== undefined) throw new CommandError(`Group '${unknown}' does not exist, or you may not describe it.`);
   const rows: string[][] = [];
-  for (const id of named.length > 0 ? named : listed) {
-    const losses = await (clear ? admin.clearGroupLosses(id) : admin.listGroupLosses(id)).catch((error: unknown) => {
+  const lossesOf = (id: string): ReturnType<Admin['listGroupLosses']> =>
+    (clear ? admin.clearGroupLosses(id) : admin.listGroupLosses(id)).catch((error: unknown) => {
       // With Describe on the cluster, brokers also list the groups that the user may not describe.
       if (named.length === 0 && error instanceof AuthorizationError) return [];
       throw error;
     });
+  for await (const [id, losses] of readEach(named.length > 0 ? named : listed, lossesOf)) {
     for (const { topic, partition, lost, discarded, timeMs } of losses) {
       rows.push([id, topic, partition, lost, discarded, new Date(timeMs).toISOString()].map(String));
     }

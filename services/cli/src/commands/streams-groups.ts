@@ -2,7 +2,7 @@ import type { Admin, StreamsGroupDescription, StreamsGroupTasks } from '@naru/cl
 import { groupBy } from '@naru/runtime';
 import type { Command } from '../command.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
-import { printOffsets } from '../consumer-groups/describe.ts';
+import { readOffsets } from '../consumer-groups/describe.ts';
 import { flags as shared, statesOf, timeoutOf } from '../consumer-groups/flags.ts';
 import { type FlagValues, parseFlags, UsageError } from '../flags.ts';
 import { printTable } from '../table.ts';
@@ -78,7 +78,7 @@ async function describe(admin: Admin, values: Values): Promise<number> {
     else if (values.state !== undefined) printState(group, values.verbose);
     else
       for (const one of await admin.describeGroups([groupId], options).orThrow())
-        await printOffsets(admin, one, values);
+        (await readOffsets(admin, [one], values))(one);
   }
   return groups.some(({ error }) => error !== undefined) ? 1 : 0;
 }

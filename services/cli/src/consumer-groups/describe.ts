@@ -1,10 +1,12 @@
 import type { Admin, GroupDescription, GroupMemberDescription, GroupOffset, TopicPartition } from '@naru/client';
 import { lagOf } from '@naru/kafka-protocol';
 import { groupBy } from '@naru/runtime';
+import { batchesOf, callsAtOnce, outcomeOf } from '../batches.ts';
+import { remark } from '../flags.ts';
 import { partitionName, sortedPartitions } from '../partitions.ts';
 import { printTable } from '../table.ts';
 import { timeoutOf, type Values } from './flags.ts';
-import { warnOfLosses } from './losses.ts';
+import { lossWarnings } from './losses.ts';
 
 const missing = '-';
 const columnMin = 15;
@@ -16,15 +18,22 @@ const assignmentColumnMin = 20;
 export async function describeAll(admin: Admin, groupIds: readonly string[], values: Values): Promise<number> {
   const timeoutMs = timeoutOf(values);
   let status = 0;
-  for (const group of await admin.describeGroups(groupIds, { timeoutMs }).settled()) {
-    if (group.error !== undefined && group.state !== 'Dead') throw group.error;
-    const exists = !refusesShare(group) && printStateNotice(group);
-    if (!exists) status = 1;
-    else if (values.members) printMembers(group, values.verbose);
-    else if (values.state !== undefined) printState(group, values.verbose);
-    else await printOffsets(admin, group, values);
+  const showsOffsets = !values.members && values.state === undefined;
+  for (const groups of batchesOf(await admin.describeGroups(groupIds, { timeoutMs }).settled(), callsAtOnce)) {
+    const printOffsets = await readOffsets(admin, showsOffsets ? groups.filter(hasOffsets) : [], values);
+    for (const group of groups) {
+      if (group.error !== undefined && group.state !== 'Dead') throw group.error;
+      const exists = !refusesShare(group) && printStateNotice(group);
+      if (!exists) status = 1;
+      else if (showsOffsets) printOffsets(group);
+      else (values.members ? printMembers : printState)(group, values.verbose);
+    }
   }
   return status;
+}
+
+function hasOffsets({ error, state, protocolType }: GroupDescription): boolean {
+  return error === undefined && state !== 'Dead' && protocolType !== 'share';
 }
 
 /** Prints an error and returns true for a share group, which has no committed offsets. */
@@ -56,16 +65,41 @@ interface OffsetRow extends TopicPartition {
   readonly member: GroupMemberDescription | undefined;
 }
 
-export async function printOffsets(
+type Bounds = Record<'starts' | 'ends', ReadonlyMap<string, bigint | undefined>>;
+
+/**
+ * Returns a function that prints the offsets of one of the groups, or throws its error. The groups share one look-up of
+ * the logs. It follows the reads of their offsets, because a lag could otherwise be negative.
+ */
+export async function readOffsets(
   admin: Admin,
-  group: GroupDescription,
+  groups: readonly GroupDescription[],
   values: Pick<Values, 'timeout' | 'verbose'>,
-): Promise<void> {
+): Promise<(group: GroupDescription) => void> {
   const timeoutMs = timeoutOf(values);
-  const committed = await admin.listGroupOffsets(group.groupId, { timeoutMs });
-  const rows = offsetRows(group, committed);
-  if (rows.length === 0) return;
-  const { starts, ends } = await logBounds(admin, rows, timeoutMs);
+  const rows = await Promise.allSettled(
+    groups.map(async (group) => offsetRows(group, await admin.listGroupOffsets(group.groupId, { timeoutMs }))),
+  );
+  const all = rows.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
+  const [bounds, warnings] = await Promise.all([
+    logBounds(admin, all, timeoutMs),
+    Promise.allSettled(groups.map(({ groupId }) => lossWarnings(admin, groupId, timeoutMs))),
+  ]);
+  return (group) => {
+    const index = groups.indexOf(group);
+    const own = outcomeOf(rows[index] as PromiseSettledResult<OffsetRow[]>);
+    if (own.length === 0) return;
+    printOffsetRows(group, own, bounds, values);
+    for (const warning of outcomeOf(warnings[index] as PromiseSettledResult<string[]>)) remark(warning);
+  };
+}
+
+function printOffsetRows(
+  group: GroupDescription,
+  rows: readonly OffsetRow[],
+  { starts, ends }: Bounds,
+  values: Pick<Values, 'verbose'>,
+): void {
   const epoch = values.verbose ? ['LEADER-EPOCH'] : [];
   const header = ['GROUP', 'TOPIC', 'PARTITION', ...epoch, 'CURRENT-OFFSET', 'LOG-END-OFFSET', 'LAG'];
   const table = [[...header, 'CONSUMER-ID', 'HOST', 'CLIENT-ID']];
@@ -90,18 +124,14 @@ export async function printOffsets(
   }
   const widths = [columnMin, columnMin, -10, ...(values.verbose ? [-15] : []), -15, -15, -15, columnMin, columnMin, 0];
   printTable(table, widths);
-  await warnOfLosses(admin, group.groupId, timeoutMs);
 }
 
 /**
  * Returns both ends of the partitions that have a leader. A deleted or offline partition would fail the whole
  * call.
  */
-async function logBounds(
-  admin: Admin,
-  rows: readonly TopicPartition[],
-  timeoutMs: number,
-): Promise<Record<'starts' | 'ends', ReadonlyMap<string, bigint | undefined>>> {
+async function logBounds(admin: Admin, rows: readonly TopicPartition[], timeoutMs: number): Promise<Bounds> {
+  if (rows.length === 0) return { starts: new Map(), ends: new Map() };
   const described = await admin.describeTopics([...new Set(rows.map(({ topic }) => topic))], { timeoutMs }).settled();
   const withLeader = new Set<string>();
   for (const topic of described) {
@@ -110,7 +140,8 @@ async function logBounds(
       if (leader !== undefined && leader >= 0) withLeader.add(partitionName({ topic: topic.name, partition }));
     }
   }
-  const available = rows.filter((row) => withLeader.has(partitionName(row)));
+  // Deleting the name leaves out a partition that a further group has.
+  const available = rows.filter((row) => withLeader.delete(partitionName(row)));
   const list = async (spec: 'earliest' | 'latest'): Promise<Map<string, bigint | undefined>> => {
     const queries = available.map(({ topic, partition }) => ({ topic, partition, spec }));
     const found = queries.length === 0 ? [] : await admin.listOffsets(queries, { timeoutMs });

@@ -10,7 +10,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const read = (content: string | Uint8Array, group = 'g'): string[] => {
   const file = join(folder, 'plan.csv');
   writeFileSync(file, content);
-  return readOffsets(file, group).map(({ topic, partition, offset }) => `${topic}-${partition}:${offset}`);
+  return readOffsets(file)(group).map(({ topic, partition, offset }) => `${topic}-${partition}:${offset}`);
 };
 
 test('reads a file of --export with one group, and with several', () => {

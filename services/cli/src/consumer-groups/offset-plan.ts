@@ -1,4 +1,5 @@
 import type { TopicPartition } from '@naru/client';
+import { groupBy } from '@naru/runtime';
 import { CommandError } from '../command.ts';
 import { readTextFile } from '../text-file.ts';
 
@@ -20,26 +21,31 @@ export function exportOffsets(table: readonly [group: string, offset: NewOffset]
 }
 
 /**
- * Reads the offsets of a group from a file of `--export`: `topic,partition,offset`, or `group,topic,partition,offset`.
+ * Reads a file of `--export`, and returns a look-up of the offsets of a group. A line is
+ * `group,topic,partition,offset`, or `topic,partition,offset` for every group.
  */
-export function readOffsets(file: string, groupId: string): NewOffset[] {
+export function readOffsets(file: string): (groupId: string) => NewOffset[] {
   const lines = readTextFile(file).split(/\r\n|\r|\n/);
   // Spreadsheets may write the separator into a first line: `sep=;`.
   const declared = /^"?sep=([,;\t])"?$/i.exec(lines[0] ?? '')?.[1];
   if (declared !== undefined) lines[0] = '';
   const separator = declared ?? separatorOf(lines);
-  const offsets: NewOffset[] = [];
+  const entries: { line: number; group: string | undefined; offset: NewOffset }[] = [];
   for (const [i, line] of lines.entries()) {
     const cells = cellsOf(line, separator);
     if (cells.length === 0) continue;
-    const group = cells.length === 4 ? cells.shift() : groupId;
+    const group = cells.length === 4 ? cells.shift() : undefined;
     const [topic = '', partition = '', offset = ''] = cells;
     if (cells.length !== 3 || topic === '' || !/^\d+$/.test(partition) || !/^\d+$/.test(offset)) {
       throw new CommandError(`${file}:${i + 1}: not of the form topic,partition,offset: ${JSON.stringify(line)}`);
     }
-    if (group === groupId) offsets.push({ topic, partition: Number(partition), offset: BigInt(offset) });
+    entries.push({ line: i, group, offset: { topic, partition: Number(partition), offset: BigInt(offset) } });
   }
-  return offsets;
+  const byGroup = groupBy(entries, ({ group }) => group);
+  return (groupId) =>
+    [...(byGroup.get(undefined) ?? []), ...(byGroup.get(groupId) ?? [])]
+      .sort((a, b) => a.line - b.line)
+      .map(({ offset }) => offset);
 }
 
 /** Finds the separator by the first line. It depends on the locale of the spreadsheet program. */

@@ -1,8 +1,9 @@
-import type { Admin, GroupOffset, ListedOffset, OffsetSpec, TopicPartition } from '@naru/client';
+import type { Admin, GroupDescription, GroupOffset, ListedOffset, OffsetSpec, TopicPartition } from '@naru/client';
 import { parseIsoDuration } from '@naru/runtime/units';
+import { batchesOf, callsAtOnce, outcomeOf, readEach } from '../batches.ts';
 import { CommandError } from '../command.ts';
 import { describeTopics } from '../connection.ts';
-import { announceReset } from '../doctor/loss-notice.ts';
+import { announceResets } from '../doctor/loss-notice.ts';
 import { UsageError, wholeNumber } from '../flags.ts';
 import { partitionName, sortedPartitions } from '../partitions.ts';
 import { printTable } from '../table.ts';
@@ -35,31 +36,80 @@ export async function resetOffsets(admin: Admin, groupIds: readonly string[], va
   if (values.execute && values['dry-run']) throw new UsageError('specify --dry-run or --execute, not both');
   if (!values.execute && !values['dry-run']) process.stderr.write(dryRunNotice);
   const timeoutMs = timeoutOf(values);
+  const groups = await admin.describeGroups(groupIds, { timeoutMs }).settled();
+  const inactive = groups.filter(mayBeReset);
+  const lookups = new ResetLookups(admin, values);
+  const plan = ({ groupId }: GroupDescription): Promise<NewOffset[]> =>
+    newOffsets(lookups, groupId, scenario, values, () => admin.listGroupOffsets(groupId, { timeoutMs }));
+  const resets: { group: GroupDescription; offsets: NewOffset[] }[] = [];
+  for await (const [group, offsets] of readEach(inactive, plan)) resets.push({ group, offsets });
   const table: [group: string, offset: NewOffset][] = [];
-  let status = 0;
-  for (const group of await admin.describeGroups(groupIds, { timeoutMs }).settled()) {
-    if (group.error !== undefined && group.state !== 'Dead') throw group.error;
-    if (refusesShare(group)) {
-      status = 1;
-      continue;
-    }
-    if (group.state !== 'Empty' && group.state !== 'Dead') {
-      const text = `Assignments can only be reset if the group '${group.groupId}' is inactive, but the current state is ${group.state}.`;
-      process.stdout.write(`\nError: ${text}\n`);
-      status = 1;
-      continue;
-    }
-    const offsets = await newOffsets(admin, group.groupId, scenario, values, () =>
-      admin.listGroupOffsets(group.groupId, { timeoutMs }),
+  let failure: PromiseSettledResult<void> | undefined;
+  for (const batch of batchesOf(resets, callsAtOnce)) {
+    await announceResets(admin, batch);
+    const results = await Promise.allSettled(
+      batch.map(async ({ group, offsets }) => {
+        if (values.execute) await admin.alterGroupOffsets(group.groupId, offsets, { timeoutMs }).orThrow();
+      }),
     );
-    await announceReset(admin, group, offsets);
-    if (values.execute) await admin.alterGroupOffsets(group.groupId, offsets, { timeoutMs }).orThrow();
-    table.push(...offsets.map((offset): [string, NewOffset] => [group.groupId, offset]));
+    for (const { group, offsets } of batch.filter((_, i) => results[i]?.status === 'fulfilled'))
+      for (const offset of offsets) table.push([group.groupId, offset]);
+    failure = results.find(({ status }) => status === 'rejected');
+    if (failure !== undefined) break;
   }
-  if (values.export) exportOffsets(table, values.group.length !== 1);
+  // After a failure, the table has the groups that were reset.
+  if (values.export && (failure === undefined || table.length > 0)) exportOffsets(table, values.group.length !== 1);
   else if (table.length > 0) printOffsets(table);
+  if (failure !== undefined) outcomeOf(failure);
+  const status = inactive.length < groups.length ? 1 : 0;
   // A file may cover only some of the groups.
   return scenario === 'from-file' && groupIds.length > 0 && table.length === 0 ? 1 : status;
+}
+
+/** Prints the reason for a refusal, and throws the error of a group that cannot be described. */
+function mayBeReset(group: GroupDescription): boolean {
+  if (group.error !== undefined && group.state !== 'Dead') throw group.error;
+  if (refusesShare(group)) return false;
+  if (group.state === 'Empty' || group.state === 'Dead') return true;
+  const text = `Assignments can only be reset if the group '${group.groupId}' is inactive, but the current state is ${group.state}.`;
+  process.stdout.write(`\nError: ${text}\n`);
+  return false;
+}
+
+/** What the groups of one reset have in common. Each look-up is made once. */
+export class ResetLookups {
+  /** The reference of `--by-duration`. */
+  readonly nowMs: number = Date.now();
+  readonly #admin: Admin;
+  readonly #values: GroupValues;
+  readonly #offsets = new Map<string, Promise<ListedOffset[]>>();
+  #named: Promise<TopicPartition[]> | undefined;
+  #planned: ((groupId: string) => NewOffset[]) | undefined;
+
+  constructor(admin: Admin, values: GroupValues) {
+    this.#admin = admin;
+    this.#values = values;
+  }
+
+  /** The partitions of `--topic`. */
+  named(): Promise<TopicPartition[]> {
+    this.#named ??= namedPartitions(this.#admin, this.#values.topic);
+    return this.#named;
+  }
+
+  /** The offsets of `--from-file`. */
+  planned(groupId: string): NewOffset[] {
+    this.#planned ??= readOffsets(this.#values['from-file'] as string);
+    return this.#planned(groupId);
+  }
+
+  offsets(partitions: readonly TopicPartition[], spec: OffsetSpec): Promise<ListedOffset[]> {
+    const queries = partitions.map(({ topic, partition }) => ({ topic, partition, spec }));
+    const key = JSON.stringify([spec, partitions.map(partitionName)]);
+    const found = this.#offsets.get(key) ?? this.#admin.listOffsets(queries, { timeoutMs: timeoutOf(this.#values) });
+    this.#offsets.set(key, found);
+    return found;
+  }
 }
 
 function printOffsets(table: readonly [group: string, offset: NewOffset][]): void {
@@ -75,28 +125,23 @@ export function scenarioOf(available: object, values: GroupValues): Scenario {
 }
 
 export async function newOffsets(
-  admin: Admin,
+  lookups: ResetLookups,
   groupId: string,
   scenario: Scenario,
   values: GroupValues,
   readCurrent: () => Promise<readonly CurrentOffset[]>,
 ): Promise<NewOffset[]> {
-  const timeoutMs = timeoutOf(values);
   if (scenario === 'from-file') {
     const named = values.topic.map(parseTopic);
     const isNamed = ({ topic, partition }: TopicPartition): boolean =>
       named.length === 0 || named.some((one) => one.topic === topic && one.partitions?.includes(partition) !== false);
-    const planned = readOffsets(values['from-file'] as string, groupId).filter(isNamed);
+    const planned = lookups.planned(groupId).filter(isNamed);
     if (planned.length === 0) process.stderr.write(`Error: No reset plan for group ${groupId} found.\n`);
-    return clamped(admin, planned, timeoutMs);
+    return clamped(lookups, planned);
   }
   const committed = await readCurrent();
-  const partitions = await partitionsToReset(admin, committed, values);
-  const atSpec = (spec: OffsetSpec): Promise<ListedOffset[]> =>
-    admin.listOffsets(
-      partitions.map((one) => ({ ...one, spec })),
-      { timeoutMs },
-    );
+  const partitions = await partitionsToReset(lookups, committed, values);
+  const atSpec = (spec: OffsetSpec): Promise<ListedOffset[]> => lookups.offsets(partitions, spec);
   const current = new Map(committed.map((offset) => [partitionName(offset), offset.offset]));
   const latest = await atSpec('latest');
   const withOffset = (of: (index: number) => bigint | undefined): NewOffset[] =>
@@ -113,7 +158,8 @@ export async function newOffsets(
     }
     case 'to-datetime':
     case 'by-duration': {
-      const found = await atSpec({ timestamp: scenario === 'to-datetime' ? datetimeOf(values) : durationAgo(values) });
+      const timestamp = scenario === 'to-datetime' ? datetimeOf(values) : lookups.nowMs - durationOf(values);
+      const found = await atSpec({ timestamp });
       for (const { topic, partition, offset } of found) {
         if (offset !== undefined) continue;
         const text = `Partition ${partition} from topic ${topic} is empty. Falling back to latest known offset.`;
@@ -124,9 +170,8 @@ export async function newOffsets(
     case 'to-offset': {
       const offset = BigInt(wholeNumber('to-offset', values['to-offset'] as string, 0));
       return clamped(
-        admin,
+        lookups,
         partitions.map((one) => ({ ...one, offset })),
-        timeoutMs,
       );
     }
     case 'shift-by': {
@@ -140,13 +185,13 @@ export async function newOffsets(
         }
         return { ...one, offset: offset + by };
       });
-      return clamped(admin, shifted, timeoutMs);
+      return clamped(lookups, shifted);
     }
   }
 }
 
 async function partitionsToReset(
-  admin: Admin,
+  lookups: ResetLookups,
   committed: readonly CurrentOffset[],
   values: GroupValues,
 ): Promise<TopicPartition[]> {
@@ -155,7 +200,7 @@ async function partitionsToReset(
   if (values['all-topics']) {
     return sortedPartitions(committed).map(({ topic, partition }) => ({ topic, partition }));
   }
-  return namedPartitions(admin, values.topic);
+  return lookups.named();
 }
 
 /** The partitions of `--topic t` or `--topic t:0,1`. Throws if one does not exist. */
@@ -177,13 +222,8 @@ export async function namedPartitions(admin: Admin, written: readonly string[]):
 }
 
 /** Moves offsets that are out of range to the start or end of the log, with a message. */
-async function clamped(admin: Admin, wanted: readonly NewOffset[], timeoutMs: number): Promise<NewOffset[]> {
-  const at = (spec: OffsetSpec): Promise<ListedOffset[]> =>
-    admin.listOffsets(
-      wanted.map(({ topic, partition }) => ({ topic, partition, spec })),
-      { timeoutMs },
-    );
-  const [earliest, latest] = [await at('earliest'), await at('latest')];
+async function clamped(lookups: ResetLookups, wanted: readonly NewOffset[]): Promise<NewOffset[]> {
+  const [earliest, latest] = [await lookups.offsets(wanted, 'earliest'), await lookups.offsets(wanted, 'latest')];
   return wanted.map((one, i) => {
     const first = earliest[i]?.offset ?? 0n;
     const end = latest[i]?.offset ?? first;
@@ -206,10 +246,10 @@ function datetimeOf(values: GroupValues): number {
   return time;
 }
 
-/** The timestamp that is `--by-duration` ago: an ISO 8601 duration from days to seconds, `P7D` or `PT1H30M`. */
-function durationAgo(values: GroupValues): number {
+/** Parses `--by-duration`, an ISO 8601 duration from days to seconds, `P7D` or `PT1H30M`. */
+function durationOf(values: GroupValues): number {
   const text = values['by-duration'] as string;
   const durationMs = parseIsoDuration(text);
   if (durationMs === undefined) throw new UsageError(`--by-duration must be of the form PnDTnHnMnS, not '${text}'`);
-  return Date.now() - durationMs;
+  return durationMs;
 }

@@ -12,6 +12,7 @@ import {
 } from '@naru/client/internal';
 import { groupBy } from '@naru/runtime';
 import { createNodeRuntime } from '@naru/runtime/node';
+import { readEach } from '../batches.ts';
 import { remark } from '../flags.ts';
 import { partitionName } from '../partitions.ts';
 import { brokerAsker, viewBroker } from './cluster-view.ts';
@@ -50,17 +51,20 @@ export async function announceDeletion(
   announce(await deletionImpact(admin, spans));
 }
 
+export interface Reset {
+  readonly group: Parameters<typeof resetImpact>[1];
+  readonly offsets: Parameters<typeof cutAt>[1];
+}
+
 /** Also for a dry run. */
-export async function announceReset(
-  admin: Admin,
-  group: Parameters<typeof resetImpact>[1],
-  offsets: Parameters<typeof cutAt>[1],
-): Promise<void> {
+export async function announceResets(admin: Admin, resets: readonly Reset[]): Promise<void> {
   const { spans, unknown } = await extentsOf(
     admin,
-    offsets.map(({ topic }) => topic),
+    resets.flatMap(({ offsets }) => offsets.map(({ topic }) => topic)),
   );
-  announce([...unknown, ...(await resetImpact(admin, group, cutAt(spans, offsets)))]);
+  announce(unknown);
+  const impactOf = ({ group, offsets }: Reset): Promise<string[]> => resetImpact(admin, group, cutAt(spans, offsets));
+  for await (const [, sentences] of readEach(resets, impactOf)) announce(sentences);
 }
 
 /** Without `isSelected`, the groups themselves are deleted, which the brokers refuse while they have members. */
@@ -75,9 +79,9 @@ export async function announceRemoval(
     .settled()
     .catch(() => undefined);
   if (groups === undefined) return remark('Could not count what the groups have not processed.');
-  for (const group of groups) {
-    if (group.members.length === 0 || isSelected) announce(await removalImpact(admin, group, isSelected));
-  }
+  const affected = groups.filter(({ members }) => members.length === 0 || isSelected);
+  for await (const [, sentences] of readEach(affected, (group) => removalImpact(admin, group, isSelected)))
+    announce(sentences);
 }
 
 /** Without `topics`, the change is one of the brokers' defaults. */

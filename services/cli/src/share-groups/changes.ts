@@ -3,8 +3,8 @@ import { errorCodes } from '@naru/kafka-protocol';
 import { CommandError } from '../command.ts';
 import { printDeletions } from '../consumer-groups/deletions.ts';
 import { timeoutOf } from '../consumer-groups/flags.ts';
-import { newOffsets, scenarioOf } from '../consumer-groups/reset.ts';
-import { announceRemoval, announceReset } from '../doctor/loss-notice.ts';
+import { newOffsets, ResetLookups, scenarioOf } from '../consumer-groups/reset.ts';
+import { announceRemoval, announceResets } from '../doctor/loss-notice.ts';
 import { UsageError } from '../flags.ts';
 import { printTable } from '../table.ts';
 import { print } from './describe.ts';
@@ -20,12 +20,12 @@ export async function resetOffsets(admin: Admin, groupId: string, values: Values
   if (exists && group.protocolType !== 'share') throw new CommandError(`Group '${groupId}' is not a share group.`);
   if (group.members.length > 0)
     throw new CommandError(`Share group '${groupId}' is not empty. Stop its members first.`);
-  const offsets = await newOffsets(admin, groupId, scenario, values, async () => {
+  const offsets = await newOffsets(new ResetLookups(admin, values), groupId, scenario, values, async () => {
     const current = exists ? await admin.listShareGroupOffsets(groupId, options).orThrow() : [];
     return current.map((one) => ({ ...one, offset: one.startOffset }));
   });
   if (offsets.length === 0) throw new CommandError(`Share group '${groupId}' has no offsets to reset.`);
-  await announceReset(admin, { groupId, protocolType: 'share' }, offsets);
+  await announceResets(admin, [{ group: { groupId, protocolType: 'share' }, offsets }]);
   if (values.execute) await admin.alterShareGroupOffsets(groupId, offsets, options).orThrow();
   if (values.export) {
     process.stdout.write(`${offsets.map((one) => `${one.topic},${one.partition},${one.offset}\n`).join('')}\n`);

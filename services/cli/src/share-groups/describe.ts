@@ -1,7 +1,9 @@
-import type { Admin, ShareGroupDescription } from '@naru/client';
+import type { Admin, ShareGroupDescription, ShareGroupOffset } from '@naru/client';
+import { readEach } from '../batches.ts';
 import { assignmentText } from '../consumer-groups/describe.ts';
 import { timeoutOf } from '../consumer-groups/flags.ts';
-import { warnOfLosses } from '../consumer-groups/losses.ts';
+import { lossWarnings } from '../consumer-groups/losses.ts';
+import { remark } from '../flags.ts';
 import { partitionName, sortedPartitions } from '../partitions.ts';
 import { printTable } from '../table.ts';
 import type { Values } from './flags.ts';
@@ -10,25 +12,37 @@ import { printKeys } from './keys.ts';
 /** The width is that of `printTable`. */
 type Column<Row> = readonly [title: string, width: number, cell: (row: Row) => unknown];
 
+interface Progress {
+  readonly offsets: readonly ShareGroupOffset[];
+  readonly warnings: readonly string[];
+}
+
 /** Prints one group after the other. Returns the exit status, which is 1 if anything could not be described. */
 export async function describeAll(admin: Admin, groupIds: readonly string[], values: Values): Promise<number> {
   const problems: string[] = [];
-  for (const group of await admin.describeShareGroups(groupIds, { timeoutMs: timeoutOf(values) }).settled()) {
+  const options = { timeoutMs: timeoutOf(values) };
+  const showsOffsets = values.keys === undefined && !values.members && values.state === undefined;
+  const read = async ({ groupId, error }: ShareGroupDescription): Promise<Progress | undefined> => {
+    if (!showsOffsets || error !== undefined) return undefined;
+    const offsets = await admin.listShareGroupOffsets(groupId, options).settled();
+    return { offsets, warnings: await lossWarnings(admin, groupId, options.timeoutMs) };
+  };
+  for await (const [group, progress] of readEach(await admin.describeShareGroups(groupIds, options).settled(), read)) {
     const { groupId, error, state } = group;
     if (error !== undefined) problems.push(`Share group '${groupId}' cannot be described: ${error.message}`);
     else if (values.keys !== undefined) problems.push(...(await printKeys(admin, groupId, values)));
-    else if (values.members || values.state !== undefined) {
+    else if (progress !== undefined) problems.push(...printOffsets(groupId, progress, values));
+    else {
       if (state === 'Empty') process.stderr.write(`\nShare group '${groupId}' has no active members.\n`);
       (values.members ? printMembers : printState)(group, values);
-    } else problems.push(...(await printOffsets(admin, groupId, values)));
+    }
   }
   for (const problem of problems) process.stdout.write(`\nError: ${problem}\n`);
   return Math.sign(problems.length);
 }
 
 /** Returns the errors of partitions. */
-async function printOffsets(admin: Admin, groupId: string, values: Values): Promise<string[]> {
-  const offsets = await admin.listShareGroupOffsets(groupId, { timeoutMs: timeoutOf(values) }).settled();
+function printOffsets(groupId: string, { offsets, warnings }: Progress, values: Values): string[] {
   if (offsets.length === 0) process.stdout.write(`\nShare group '${groupId}' has no offset information.\n`);
   print(groupId, sortedPartitions(offsets), [
     ['TOPIC', 15, ({ topic }) => topic],
@@ -37,7 +51,7 @@ async function printOffsets(admin: Admin, groupId: string, values: Values): Prom
     ['START-OFFSET', -13, ({ startOffset }) => startOffset],
     ['LAG', 0, ({ lag }) => lag],
   ]);
-  await warnOfLosses(admin, groupId, timeoutOf(values));
+  for (const warning of warnings) remark(warning);
   return offsets.flatMap((one) => (one.error ? `${groupId}, ${partitionName(one)}: ${one.error.message}` : []));
 }
 
