@@ -1,5 +1,5 @@
-import type { Client } from '@naru/client';
-import { expect, it } from 'vitest';
+import { Admin, type Client } from '@naru/client';
+import { expect, it, vi } from 'vitest';
 import { numbers } from '../tasks/fixture.ts';
 import { runMigration } from './generated-migration.ts';
 import { SimulatedMirror } from './simulated-mirror.ts';
@@ -105,3 +105,25 @@ it('lets no group skip a record in generated migrations', { timeout: count * 60_
   }
   if (count > 1) expect(Object.values(coverage)).not.toContain(0);
 });
+
+it('shares its calls among many topics and groups', ({ onTestFinished }) =>
+  SimulatedMirror.run(1, true, async (mirror) => {
+    const [source, names] = [mirror.source.admin(), numbers(40).map((number) => `n${number}`)];
+    await source.createTopics(['t', ...names].map((name) => ({ name, partitions: 1 }))).orThrow();
+    await mirror.source.producer().sendMany(numbers(100).map((value) => ({ ...place, value })));
+    for (const [i, group] of names.entries())
+      await source.alterGroupOffsets(group, [{ ...place, offset: BigInt(i) }]).orThrow();
+    onTestFinished(() => void vi.restoreAllMocks());
+    const creations = vi.spyOn(Admin.prototype, 'createTopics');
+    await mirror.start('records');
+    await mirror.sleep(8_000);
+    await mirror.stop('records');
+    expect((await mirror.target.admin().listTopics()).map(({ name }) => name)).toEqual(expect.arrayContaining(names));
+    expect(creations.mock.calls.length).toBeLessThan(10);
+    const lookups = vi.spyOn(Admin.prototype, 'listOffsets');
+    await mirror.start('groups', { 'emit.checkpoints.interval.seconds': '60', 'sync.group.offsets.interval.seconds': '60' });
+    await mirror.sleep(8_000);
+    expect(lookups.mock.calls.length).toBeLessThan(10);
+    const offsets = await Promise.all(names.map((group) => mirror.target.admin().listGroupOffsets(group)));
+    expect(offsets.map(([one]) => Number(one?.offset))).toEqual(names.map((_, i) => i));
+  }));

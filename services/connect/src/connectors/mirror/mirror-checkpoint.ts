@@ -1,4 +1,4 @@
-import { type GroupOffset, type TopicPartition, UnknownMemberIdError } from '@naru/client';
+import { type Admin, type GroupOffset, type TopicPartition, UnknownMemberIdError } from '@naru/client';
 import { type SourceConnector, type SourceContext, type SourceItem, source } from '../../api/connector.ts';
 import { partitionKey } from '../../api/partition-key.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
@@ -62,6 +62,21 @@ interface Round {
   /** Whether a group of the target has members. */
   readonly isRunning: Map<string, boolean>;
   readonly problems: Problem[];
+}
+
+const groupsAtOnce = 32;
+
+type Starts = (admin: Admin, partitions: readonly TopicPartition[]) => ReturnType<typeof offsetsAt>;
+
+/** Groups that read the same partitions share the look-up of their first offsets. */
+function sharedStarts(): Starts {
+  const lookups = new Map<Admin, Map<string, ReturnType<Starts>>>();
+  return (admin, partitions) => {
+    const [ofCluster, key] = [lookups.get(admin) ?? new Map(), partitions.map(partitionKey).sort().join()];
+    const lookup = ofCluster.get(key) ?? offsetsAt(admin, partitions, 'earliest');
+    lookups.set(admin, ofCluster.set(key, lookup));
+    return lookup;
+  };
 }
 
 class CheckpointTask {
@@ -129,18 +144,28 @@ class CheckpointTask {
       else groups.add(groupId);
     }
     // A group that was deleted in the source may return there, and start from the beginning.
-    const all = new Set([...groups, ...[...round.isRunning.keys()].filter(isSelected)]);
-    for (const group of all) {
-      let checkpoints: Checkpoint[] = [];
-      try {
-        if (groups.has(group)) checkpoints = await this.#translate(group, await origin.listGroupOffsets(group), round);
-        if (config['sync.group.offsets.enabled']) await this.#sync(group, checkpoints, round, groups.has(group));
-      } catch (error) {
-        if (!isLocal(error)) throw error;
-        round.problems.push(failureOf('group', 'the offsets of groups cannot be copied', group, error));
-        continue;
-      }
-      yield checkpoints.flatMap((checkpoint) => this.#itemsIfChanged(group, checkpoint));
+    const all = [...new Set([...groups, ...[...round.isRunning.keys()].filter(isSelected)])];
+    while (all.length > 0) {
+      const startsIn = sharedStarts();
+      const results = await Promise.allSettled(
+        all.splice(0, groupsAtOnce).map((group) => this.#itemsOf(group, groups.has(group), round, startsIn)),
+      );
+      // The translations that were committed must be stored, even if another group ends the task.
+      yield results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
+      for (const result of results) if (result.status === 'rejected') throw result.reason;
+    }
+  }
+
+  async #itemsOf(group: string, isInSource: boolean, round: Round, startsIn: Starts): Promise<SourceItem[]> {
+    try {
+      const offsets = isInSource ? await this.#flow.source.listGroupOffsets(group) : [];
+      const checkpoints = await this.#translate(group, offsets, round, startsIn);
+      if (this.#context.config['sync.group.offsets.enabled']) await this.#sync(group, checkpoints, round, isInSource);
+      return checkpoints.flatMap((checkpoint) => this.#itemsIfChanged(group, checkpoint));
+    } catch (error) {
+      if (!isLocal(error)) throw error;
+      round.problems.push(failureOf('group', 'the offsets of groups cannot be copied', group, error));
+      return [];
     }
   }
 
@@ -149,7 +174,12 @@ class CheckpointTask {
     return yielded ?? this.#context.offsets.get({ group, topic, partition });
   }
 
-  async #translate(group: string, offsets: GroupOffset[], { pairs, problems }: Round): Promise<Checkpoint[]> {
+  async #translate(
+    group: string,
+    offsets: GroupOffset[],
+    { pairs, problems }: Round,
+    startsIn: Starts,
+  ): Promise<Checkpoint[]> {
     const translated = offsets.flatMap(({ topic, partition, offset: committed, metadata }) => {
       const pair = pairs.get(topic);
       if (pair === undefined || partition >= pair.partitions || committed === undefined) return [];
@@ -164,10 +194,10 @@ class CheckpointTask {
       const known = { upstreamOffset, metadata, topicIds: pair.topicIds, previous, synced };
       return [{ ...copy, ...known, offset: Math.max(floor, mapped), mapped, origin: { topic, partition } }];
     });
-    const startOf = await offsetsAt(this.#flow.target, translated, 'earliest');
+    const startOf = await startsIn(this.#flow.target, translated);
     const early = translated.filter((one) => one.mapped < startOf(one) && one.offset <= startOf(one));
     const origins = early.map(({ origin }) => origin);
-    const originStartOf = await offsetsAt(this.#flow.source, origins, 'earliest');
+    const originStartOf = await startsIn(this.#flow.source, origins);
     const expired = early.filter((one) => one.upstreamOffset >= originStartOf(one.origin));
     if (expired.length > 0) problems.push(groupProblem('expired', group, expired));
     // From an offset that is out of range, `auto.offset.reset` would move a consumer to the end.

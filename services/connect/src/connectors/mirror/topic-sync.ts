@@ -1,4 +1,4 @@
-import { type Admin, type ConfigEntry, InvalidConfigError, type TopicDescription } from '@naru/client';
+import { type Admin, type ConfigEntry, InvalidConfigError, type NewTopic, type TopicDescription } from '@naru/client';
 import type { TaskContext } from '../../api/connector.ts';
 import { RetriableError } from '../../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
@@ -37,6 +37,9 @@ const limits = [
   'message.timestamp.after.max.ms',
 ];
 
+/** A request must create its topics within one timeout. */
+const topicsAtOnce = 32;
+
 /** Gives the target the topics, partitions and settings of the source. Several tasks may do so at the same time. */
 export class TopicSync {
   readonly #flow: Flow;
@@ -58,10 +61,10 @@ export class TopicSync {
       if (incomplete.length === 0) return pairs.values();
       if (clock.monotonicMs() > deadlineMs)
         throw new RetriableError(`the brokers do not list the copy of ${incomplete[0]?.name} with all its partitions`);
-      for (const { name, partitions } of incomplete) {
+      for (const { name, partitions } of incomplete)
         if (pairs.has(name)) await this.#addPartitions(name, partitions.length);
-        else await this.#createTopic(name, partitions.length);
-      }
+      const missing = incomplete.filter(({ name }) => !pairs.has(name));
+      while (missing.length > 0) await this.#createTopics(missing.splice(0, topicsAtOnce));
       deadlineMs = Math.min(deadlineMs, clock.monotonicMs() + waitMsMax);
     }
   }
@@ -96,25 +99,43 @@ export class TopicSync {
     }
   }
 
-  /** The topic has its settings from the start. Otherwise the default retention could delete copied records. */
-  async #createTopic(topic: string, partitions: number): Promise<void> {
+  /** A topic has its settings from the start. Otherwise the default retention could delete copied records. */
+  async #createTopics(topics: readonly TopicDescription[]): Promise<void> {
     const { config, log } = this.#context;
-    const name = this.#flow.targetName(topic);
-    const shape = { name, partitions, replicationFactor: config['replication.factor'] };
-    const create = (configs: Record<string, string>, validateOnly = false): Promise<unknown> =>
-      this.#flow.target.createTopics([{ ...shape, configs }], { ifNotExists: true, validateOnly }).orThrow();
-    const entries = (await settingsOf(this.#flow.source, [topic])).get(topic) ?? [];
-    const configs = this.#wanted(entries);
-    await create(configs).catch(async (error) => {
-      if (!(error instanceof InvalidConfigError)) throw error;
-      for (const [key, value] of Object.entries(configs)) {
-        if (!(await this.#accepts(name, key, create({ [key]: value }, true)))) delete configs[key];
+    const settings = await settingsOf(
+      this.#flow.source,
+      topics.map(({ name }) => name),
+    );
+    const copies = topics.map(({ name, partitions }) => ({
+      name: this.#flow.targetName(name),
+      partitions: partitions.length,
+      replicationFactor: config['replication.factor'],
+      configs: this.#wanted(settings.get(name) ?? []),
+    }));
+    const outcomes = await this.#flow.target.createTopics(copies, { ifNotExists: true }).settled();
+    const failures: Error[] = [];
+    for (const [i, copy] of copies.entries()) {
+      const error = outcomes[i]?.error;
+      if (error instanceof InvalidConfigError) await this.#createWithoutRefused(copy);
+      else if (error !== undefined) {
+        failures.push(error);
+        continue;
       }
-      await create(configs);
-    });
-    const excluded = entries.filter((one) => one.source === 'dynamic-topic' && !this.#isCopied(one.name));
-    const excludedSettings = Object.fromEntries(excluded.map((one) => [one.name, one.value]));
-    log.info({ topic: name, partitions, excludedSettings }, 'created the copy of a topic');
+      const entries = settings.get(topics[i]?.name as string) ?? [];
+      const excluded = entries.filter((one) => one.source === 'dynamic-topic' && !this.#isCopied(one.name));
+      const excludedSettings = Object.fromEntries(excluded.map((one) => [one.name, one.value]));
+      log.info({ topic: copy.name, partitions: copy.partitions, excludedSettings }, 'created the copy of a topic');
+    }
+    if (failures.length > 0) throw failures[0];
+  }
+
+  async #createWithoutRefused(copy: NewTopic & { readonly configs: Record<string, string> }): Promise<void> {
+    const create = (configs: Record<string, string>, validateOnly = false): Promise<unknown> =>
+      this.#flow.target.createTopics([{ ...copy, configs }], { ifNotExists: true, validateOnly }).orThrow();
+    const accepted: Record<string, string> = {};
+    for (const [key, value] of Object.entries(copy.configs))
+      if (await this.#accepts(copy.name, key, create({ [key]: value }, true))) accepted[key] = value;
+    await create(accepted);
   }
 
   async #addPartitions(topic: string, count: number): Promise<void> {
