@@ -48,7 +48,9 @@ test('described groups share the look-ups of the logs, and keep their order', as
 
 test('the groups of a reset share the look-ups, and each gets its own offset', async () => {
   const lookups = vi.spyOn(Admin.prototype, 'listOffsets');
-  const { rows, result } = await run('consumer-groups --reset-offsets --all-groups --all-topics --shift-by 70 --execute');
+  const { rows, result } = await run(
+    'consumer-groups --reset-offsets --all-groups --all-topics --shift-by 70 --execute',
+  );
   expect(rows.sort()).toEqual(ids.map((id, i) => [id, 't', '0', `${Math.min(i + 70, 100)}`]));
   expect(result).toBe(0);
   expect(lookups.mock.calls.length).toBeLessThan(10);

@@ -121,7 +121,10 @@ it('shares its calls among many topics and groups', ({ onTestFinished }) =>
     expect((await mirror.target.admin().listTopics()).map(({ name }) => name)).toEqual(expect.arrayContaining(names));
     expect(creations.mock.calls.length).toBeLessThan(10);
     const lookups = vi.spyOn(Admin.prototype, 'listOffsets');
-    await mirror.start('groups', { 'emit.checkpoints.interval.seconds': '60', 'sync.group.offsets.interval.seconds': '60' });
+    await mirror.start('groups', {
+      'emit.checkpoints.interval.seconds': '60',
+      'sync.group.offsets.interval.seconds': '60',
+    });
     await mirror.sleep(8_000);
     expect(lookups.mock.calls.length).toBeLessThan(10);
     const offsets = await Promise.all(names.map((group) => mirror.target.admin().listGroupOffsets(group)));
