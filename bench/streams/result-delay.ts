@@ -1,34 +1,36 @@
 /**
- * Measures the time from the send of a record that closes a window until a consumer has the window's final result, with
- * default settings. Reads a `Load` as JSON, and prints the delays in milliseconds.
+ * Measures the time from the send of a record that closes a window until a consumer has the window's final result, for
+ * a count after a repartition topic. Prints the delays in milliseconds.
  */
-import { join } from 'node:path';
 import { Client, serdes } from '@naru/client';
-import { Streams } from '@naru/streams';
-import type { Load } from './load.ts';
-import { topologyOf } from './topologies.ts';
+import { Streams, StreamsBuilder, type StreamsOptions, windows } from '@naru/streams';
 
-const {
-  name,
-  servers: bootstrapServers,
-  directory,
-  topology,
-  processingGuarantee,
-}: Load = JSON.parse(process.argv[2] as string);
+type Arguments = [servers: string, stateDir: string, guarantee: StreamsOptions['processingGuarantee']];
+
+const [bootstrapServers, stateDir, processingGuarantee] = process.argv.slice(2) as Arguments;
 const [windowsCount, windowMs, recordsPerWindow] = [20, 10_000, 13];
 const texts = { key: serdes.string(), value: serdes.string() };
 await using client = new Client({ bootstrapServers });
-await using application = new Streams(topologyOf(topology, name, { begin: () => {}, count: () => {} }), {
-  applicationId: name,
+const builder = new StreamsBuilder();
+builder
+  .stream('input', texts)
+  .groupBy(({ value }) => value, texts)
+  .windowedBy(windows.tumbling({ size: windowMs, grace: 0 }))
+  .count()
+  .suppress({ until: 'window-closes' })
+  .toStream()
+  .to('counts');
+await using application = new Streams(builder.build(), {
+  applicationId: 'delay',
   bootstrapServers,
-  stateDir: join(directory, name),
+  stateDir,
   processingGuarantee,
 });
 await application.start();
 
 const producer = client.producer(texts);
 const consumer = client.consumer({ autoOffsetReset: 'earliest', isolationLevel: 'read_committed' });
-consumer.assign([{ topic: name, partition: 0 }]);
+consumer.assign([{ topic: 'counts', partition: 0 }]);
 const firstMs = Date.now() - (Date.now() % windowMs) - 12 * 3_600_000;
 const openedAtMs: number[] = [];
 let sent = 0;
@@ -36,7 +38,7 @@ const traffic = setInterval(() => {
   if (sent % recordsPerWindow === 0) openedAtMs.push(performance.now());
   const timestamp = firstMs + Math.floor((sent * windowMs) / recordsPerWindow);
   // The other partitions are idle.
-  void producer.send({ topic: 'left', partition: sent++ % 3, key: 'k', value: 'v', timestamp });
+  void producer.send({ topic: 'input', partition: sent++ % 3, key: 'k', value: 'v', timestamp });
 }, 20);
 const delays: number[] = [];
 while (delays.length < windowsCount)

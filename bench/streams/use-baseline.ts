@@ -1,4 +1,4 @@
-/** Preloaded into load.ts, so that the same workload imports the Streams of another checkout. */
+/** Preloaded into result-delay.ts, so that the same application imports the Streams of another checkout. */
 import { registerHooks } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';

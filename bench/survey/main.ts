@@ -7,6 +7,7 @@ import { surveyCommands } from './commands.ts';
 import { surveyConnectors } from './connectors.ts';
 import { surveyJavaClient } from './java-client.ts';
 import { rank, rowOf } from './ranking.ts';
+import { surveyStreams } from './streams.ts';
 import type { SurveyPart, Timing } from './timing.ts';
 
 /** bench/README.md describes these flags. */
@@ -24,6 +25,7 @@ const parts: Readonly<Record<string, SurveyPart>> = {
   admin: surveyAdmin,
   commands: surveyCommands,
   connectors: surveyConnectors,
+  streams: surveyStreams,
 };
 
 const causesOf = (error: unknown): string =>
