@@ -23,32 +23,38 @@ const prefixBytesMax = 32;
  */
 type Block = number[];
 
-/** A sorted index of the rows in a non-empty arena, maintained as rows are added. */
+/**
+ * A sorted index of the rows in a non-empty arena, maintained as rows are added and deleted. It omits tombstones, which
+ * every traversal would have to pass until the next commit.
+ */
 export class KeyOrder {
   readonly #rows: RowArena;
   readonly #prefix: Buffer;
-  readonly #blocks: Block[] = [];
-  /** The last row of each block but the last. */
+  /** Only a single block may be empty. */
+  readonly #blocks: Block[] = [[]];
+  /** For each block but the last, the row that was its last one when it was formed. */
   readonly #lasts: Block = [];
   /** The position at which the last search ended. A traversal continues from there without another search. */
   #block = 0;
   #index = 0;
 
   constructor(rows: RowArena) {
-    const ids = sortedIds(rows);
+    // The prefix includes the tombstones, so that it never grows again.
+    const ids = sortedIds(rows, () => true);
     const [first, last] = [rows.key(ids[0]!), rows.key(ids.at(-1)!)];
     const differs = first.findIndex((byte, i) => i === prefixBytesMax || byte !== last[i]);
     this.#rows = rows;
     this.#prefix = differs < 0 ? first : first.subarray(0, differs);
-    ids.forEach((id, i) => {
-      if (i % blockRowsMax === 0) this.#blocks.push([]);
+    for (const id of ids) {
+      if (rows.valueLength(id) < 0) continue;
+      if (this.#blocks.at(-1)!.length === 2 * blockRowsMax) this.#blocks.push([]);
       this.#blocks.at(-1)!.push(this.#hintOf(rows.key(id)), id);
-    });
+    }
     for (const block of this.#blocks.slice(0, -1)) this.#lasts.push(...block.slice(-2));
   }
 
   ids(): Int32Array {
-    const ids = new Int32Array(this.#rows.size);
+    const ids = new Int32Array(this.#blocks.reduce((sum, block) => sum + (block.length >> 1), 0));
     let count = 0;
     for (const block of this.#blocks) count = copyIds(block, ids, count);
     return ids;
@@ -66,6 +72,17 @@ export class KeyOrder {
       this.#lasts.splice(2 * this.#block, 0, ...block.slice(-2));
     }
     return true;
+  }
+
+  /** The key must be in the index. */
+  remove(key: Uint8Array): void {
+    this.#seek(key, this.#hintOf(key));
+    const block = this.#blocks[this.#block]!;
+    block.splice(2 * this.#index, 2);
+    if (block.length > 0 || this.#blocks.length === 1) return;
+    this.#blocks.splice(this.#block, 1);
+    this.#lasts.splice(2 * Math.min(this.#block, this.#blocks.length - 1), 2);
+    this.#block = 0;
   }
 
   /** Returns the first row of a traversal, or -1. */

@@ -4,8 +4,8 @@ import type { CommittedTable, Entry } from './database.ts';
 import type { Walk } from './key-order.ts';
 import { RowMap } from './row-map.ts';
 
-/** Most ranges are short or are abandoned early, so pages start small and grow. */
-const firstPageRows = 8;
+/** Most ranges are short, so pages start small and grow. One without an end is often left at its first row. */
+const firstPageRows = { withEnd: 16, withoutEnd: 3 };
 const pageRowsMax = 512;
 
 /** The state that all stores of a task share. */
@@ -19,7 +19,7 @@ export class LayeredRows implements Rows {
   changes: RowMap;
   #committed: CommittedTable | undefined;
   readonly #owner: Owner;
-  /** No row has a lower key. Without this bound, a store used as a queue would scan its tombstones on every read. */
+  /** No row has a lower key. Without this bound, a store used as a queue would scan its deleted rows on every read. */
   #floor: Buffer = Buffer.alloc(0);
 
   constructor(committed: CommittedTable | undefined, owner: Owner) {
@@ -53,7 +53,7 @@ export class LayeredRows implements Rows {
       // A commit replaces the changes and makes the page stale.
       if (index === limit || changes !== this.changes) {
         changes = this.changes;
-        limit = Math.min(pageRowsMax, limit * 4 || firstPageRows);
+        limit = Math.min(pageRowsMax, limit * 4 || firstPageRows[walk.end === undefined ? 'withoutEnd' : 'withEnd']);
         page = this.#committed?.page(walk, limit) ?? [];
         index = 0;
       }
@@ -64,7 +64,8 @@ export class LayeredRows implements Rows {
       const order = id < 0 ? 1 : kept === undefined ? -1 : changes.compare(id, kept[0]) * (reverse ? -1 : 1);
       if (order >= 0) index++;
       walk.start = order > 0 ? kept![0] : changes.key(id);
-      const row = order > 0 ? kept![1] : changes.row(id);
+      // The traversal of the changes omits the tombstones that hide committed rows.
+      const row = order <= 0 ? changes.row(id) : changes.find(walk.start) < 0 ? kept![1] : undefined;
       if (raisesFloor) this.#floor = Buffer.from(walk.start);
       if (row === undefined) continue;
       raisesFloor = false;

@@ -51,10 +51,9 @@ class MemoryTable implements CommittedTable {
     const walk = { ...from };
     const entries: Entry[] = [];
     for (let id = this.#rows.first(walk); id >= 0 && entries.length < limit; id = this.#rows.first(walk)) {
-      const row = this.#rows.row(id);
       walk.start = this.#rows.key(id);
       walk.includesStart = false;
-      if (row !== undefined) entries.push([walk.start, row]);
+      entries.push([walk.start, this.#rows.row(id)!]);
     }
     return entries;
   }

@@ -12,12 +12,13 @@ export function seal(bytes: Buffer, start: number, end: number): void {
   bytes.writeInt32LE(checksum(basis, bytes, start, end - 4), end - 4);
 }
 
-export function readRow(key: Buffer, column: unknown): Row<Buffer> {
-  const bytes = blobOf(column);
+/** The value begins at `start`. */
+export function readRow(key: Buffer, bytes: Buffer, start = 0): Row<Buffer> {
   const end = bytes.length - trailerBytes;
-  if (end < 0 || bytes.readInt32LE(end + 8) !== checksum(checksum(basis, key, 0, key.length), bytes, 0, end + 8))
+  const ofKey = checksum(basis, key, 0, key.length);
+  if (end < start || bytes.readInt32LE(end + 8) !== checksum(ofKey, bytes, start, end + 8))
     throw new ChecksumError('a row does not match its checksum');
-  return { value: bytes.subarray(0, end), timestamp: bytes.readDoubleLE(end) };
+  return { value: bytes.subarray(start, end), timestamp: bytes.readDoubleLE(end) };
 }
 
 export function blobOf(column: unknown): Buffer {

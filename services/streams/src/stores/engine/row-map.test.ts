@@ -15,11 +15,13 @@ test('keeps rows that grow and shrink, and sorts keys that begin alike', () => {
         map.set(Buffer.from(hex, 'hex'), length === null ? null : Buffer.alloc(length, i), i);
         expected.set(hex, length === null ? `${hex} none` : `${hex} ${Buffer.alloc(length, i)}@${i}`);
       });
-      const found = Array.from(map.sorted(), (id) => {
+      const found = [...map.sorted(), ...map.sortedTombstones()].map((id) => {
         const row = map.row(map.find(map.key(id)));
         return `${map.key(id).toString('hex')} ${row === undefined ? 'none' : `${row.value}@${row.timestamp}`}`;
       });
-      expect(found).toEqual([...expected.values()].sort());
+      const all = [...expected.values()].sort();
+      const isTombstone = (row: string): boolean => /^\w* none$/.test(row);
+      expect(found).toEqual([...all.filter((row) => !isTombstone(row)), ...all.filter(isTombstone)]);
     }),
   );
 });
@@ -37,7 +39,7 @@ test('a value that keeps growing counts once', () => {
   expect(Math.floor(map.bytes / 100)).toBe(10);
 });
 
-test('walks find their first key while blocks split and the common prefix shrinks', () => {
+test('walks find their first key, and no tombstone, while blocks split and vanish and the prefix shrinks', () => {
   const step = fc.tuple(fc.nat(999), fc.nat(999), fc.boolean(), fc.boolean());
   const keyOf = (i: number, number: number): string =>
     `${'5'.repeat(Math.max(0, 40 - (i >> 2)))}${number % 10}------${number}`;
@@ -45,7 +47,12 @@ test('walks find their first key while blocks split and the common prefix shrink
     const map = new RowMap(0);
     const keys: string[] = [];
     steps.forEach(([added, asked, includesStart, reverse], i) => {
-      if (map.set(Buffer.from(keyOf(i, added)), null, 0) === keys.length) keys.push(keyOf(i, added));
+      const deleted = i % 150 === 149 ? keys.splice(reverse ? 0 : -100, 100) : keys.splice(added, 1);
+      for (const key of deleted) map.set(Buffer.from(key), null, 0);
+      for (const key of [keyOf(i, added), ...(includesStart ? deleted.slice(0, 1) : [])]) {
+        map.set(Buffer.from(key), Buffer.of(1), 0);
+        if (!keys.includes(key)) keys.push(key);
+      }
       const start = keys.sort()[asked] ?? keyOf(i + 4, asked);
       const ahead = keys.filter((key) => (key === start ? includesStart : key < start === reverse));
       const id = map.first({ start: Buffer.from(start), includesStart, reverse, end: undefined });

@@ -27,25 +27,32 @@ export class RowMap extends RowArena {
     const known = this.#slots[slot + 1]! - 1;
     const id = known < 0 ? this.size : known;
     if (id === rowsMax) throw new RangeError(`a store has ${rowsMax} keys in memory: use a stateDir`);
+    const wasPresent = known >= 0 && this.valueLength(id) >= 0;
     this.write(id, key, value, timestamp);
+    if (wasPresent && value === null) this.#order?.remove(key);
+    if (!wasPresent && value !== null && this.#order?.add(id, key) === false) this.#order = undefined;
     if (known >= 0) return id;
     this.#slots[slot] = hash;
     this.#slots[slot + 1] = id + 1;
-    if (this.#order?.add(id, key) === false) this.#order = undefined;
     if (this.size * 4 > this.#slots.length) this.#grow();
     return id;
   }
 
-  /** Returns the first row of a traversal, which may be a tombstone, or -1. */
+  /** Returns the first row of a traversal that is not a tombstone, or -1. */
   first(walk: Walk): number {
     if (this.size === 0) return -1;
     this.#order ??= new KeyOrder(this);
     return this.#order.first(walk);
   }
 
-  /** Returns the ids of all rows in key order. */
+  /** Returns the ids of the rows that have a value, in key order. */
   sorted(): Int32Array {
-    return this.#order?.ids() ?? sortedIds(this);
+    return this.#order?.ids() ?? sortedIds(this, (id) => this.valueLength(id) >= 0);
+  }
+
+  /** Returns the ids of the tombstones, in key order. */
+  sortedTombstones(): Int32Array {
+    return sortedIds(this, (id) => this.valueLength(id) < 0);
   }
 
   #slotOf(key: Uint8Array, hash: number): number {

@@ -10,17 +10,24 @@ interface Run {
   readonly depth: number;
 }
 
-/** Returns the ids of all rows in key order. Sorts plain numbers that each cover three bytes of a key. */
-export function sortedIds(rows: RowArena): Int32Array {
-  const ids = new Int32Array(rows.size).map((_, id) => id);
-  const packed = new Float64Array(rows.size);
-  const runs: Run[] = [{ from: 0, to: rows.size, depth: 0 }];
+/** Returns the ids of the selected rows in key order. Sorts plain numbers that each cover three bytes of a key. */
+export function sortedIds(rows: RowArena, isSelected: (id: number) => boolean): Int32Array {
+  const ids = selectedIds(rows.size, isSelected);
+  const packed = new Float64Array(ids.length);
+  const runs: Run[] = [{ from: 0, to: ids.length, depth: 0 }];
   // The steps are separate functions, because V8 repeatedly deoptimizes nested loops of such different lengths.
   for (let run = runs.pop(); run !== undefined; run = runs.pop()) {
     if (!pack(rows, run, ids, packed)) packed.subarray(run.from, run.to).sort();
     unpack(run, packed, ids, runs);
   }
   return ids;
+}
+
+function selectedIds(size: number, isSelected: (id: number) => boolean): Int32Array {
+  const ids = new Int32Array(size);
+  let count = 0;
+  for (let id = 0; id < size; id++) if (isSelected(id)) ids[count++] = id;
+  return ids.subarray(0, count);
 }
 
 /** Returns whether the numbers are sorted already. */

@@ -55,9 +55,10 @@ export class SqliteTable implements CommittedTable {
     if (walk.end !== undefined) bounds.push(bindable(walk.end));
     try {
       const found = this.#pageStatement(walk, limit).all(...bounds);
-      return found.map(({ 0: k, 1: v }) => {
-        const key = blobOf(k);
-        return [key, readRow(key, v)];
+      return found.map(({ 0: both, 1: keyLength }) => {
+        const bytes = blobOf(both);
+        const key = bytes.subarray(0, Number(keyLength));
+        return [key, readRow(key, bytes, key.length)];
       });
     } catch (error) {
       return this.#file.fail(error);
@@ -66,10 +67,10 @@ export class SqliteTable implements CommittedTable {
 
   /** Called in a transaction. Sorted rows touch each page once. */
   write(changes: RowMap): void {
+    for (const id of changes.sortedTombstones()) this.#delete.run(bindable(changes.key(id)));
     let columns: Uint8Array[] = [];
     for (const id of changes.sorted()) {
-      if (changes.valueLength(id) < 0) this.#delete.run(bindable(changes.key(id)));
-      else changes.pushColumns(id, columns);
+      changes.pushColumns(id, columns);
       if (columns.length < 2 * rowsPerStatement) continue;
       this.#putMany.run(...columns);
       columns = [];
@@ -90,7 +91,7 @@ export class SqliteTable implements CommittedTable {
   readonly #load = (key: Buffer): Row<Buffer> | undefined => {
     try {
       const found = this.#get.get(bindable(key));
-      return found && readRow(key, found[0]);
+      return found && readRow(key, blobOf(found[0]));
     } catch (error) {
       return this.#file.fail(error);
     }
@@ -106,7 +107,8 @@ export class SqliteTable implements CommittedTable {
     const last = end === undefined ? 'TRUE' : `k ${before}= ?`;
     // The limit is not a bound parameter, because that would double the time of a short range query.
     const sql = `FROM ${this.#name} WHERE ${first} AND ${last} ORDER BY k ${order} LIMIT ${limit}`;
-    const statement = select(this.#file.connection, `SELECT k AS "0", v AS "1" ${sql}`);
+    // Each blob of a result allocates memory of its own, which is most of the time of a row.
+    const statement = select(this.#file.connection, `SELECT CAST(k || v AS BLOB) AS "0", length(k) AS "1" ${sql}`);
     this.#pages.set(shape, statement);
     return statement;
   }
