@@ -1,3 +1,4 @@
+import { mayShareBytes, withOwnBytes } from '@naru/client/internal';
 import { andThen } from '../awaitable.ts';
 import { type Duration, milliseconds } from '../duration.ts';
 import type { Window, Windowed } from '../record.ts';
@@ -52,7 +53,7 @@ function endingWithWindow<K>(
     },
   };
   windowBytes.set(serde, length);
-  return serde;
+  return mayShareBytes(inner) ? serde : withOwnBytes(serde);
 }
 
 /** For a serde of windowed keys, returns a function that removes the window from a serialized key. */

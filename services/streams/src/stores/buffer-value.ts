@@ -1,5 +1,6 @@
 import type { ConsumedHeader } from '@naru/client';
 import { readInt64 } from '../serialization/int64.ts';
+import { copyInto } from './engine/bytes.ts';
 import type { CurrentRecord } from './store-definition.ts';
 import { writeTime } from './timed-keys.ts';
 
@@ -21,6 +22,10 @@ export interface BufferValue {
 /** Written instead of the old value's length if the old value equals the prior value. */
 const sameAsBefore = -2;
 
+/** `Buffer` converts a bigint with arithmetic that allocates. */
+const long = new Uint8Array(8);
+const longView = new DataView(long.buffer);
+
 export function encodeBufferValue({ record, before, oldValue, newValue, time }: BufferValue): Buffer {
   const { timestamp, offset, topic, partition, headers } = record;
   const isSame = oldValue !== null && before?.equals(oldValue) === true;
@@ -28,9 +33,11 @@ export function encodeBufferValue({ record, before, oldValue, newValue, time }: 
   for (const [name, value] of headers) size += 8 + Buffer.byteLength(name) + sizeOf(value);
   const bytes = Buffer.allocUnsafe(size);
   writeTime(timestamp, bytes, 0);
-  let at = writeSized(Buffer.from(topic), bytes, bytes.writeBigInt64BE(offset, 8));
+  longView.setBigInt64(0, offset);
+  copyInto(long, bytes, 8);
+  let at = writeText(topic, bytes, 16);
   at = bytes.writeInt32BE(headers.length, bytes.writeInt32BE(partition, at));
-  for (const [name, value] of headers) at = writeSized(value, bytes, writeSized(Buffer.from(name), bytes, at));
+  for (const [name, value] of headers) at = writeSized(value, bytes, writeText(name, bytes, at));
   at = writeSized(before, bytes, at);
   at = isSame ? bytes.writeInt32BE(sameAsBefore, at) : writeSized(oldValue, bytes, at);
   writeTime(time, bytes, writeSized(newValue, bytes, at));
@@ -40,14 +47,18 @@ export function encodeBufferValue({ record, before, oldValue, newValue, time }: 
 /** Throws a `RangeError` for malformed bytes. */
 export function decodeBufferValue(bytes: Buffer): BufferValue {
   let position = 0;
-  const take = (length: number): Buffer => {
+  /** Returns the position of the skipped bytes. */
+  const skip = (length: number): number => {
     if (length < 0 || position + length > bytes.length) throw new RangeError('a buffered update is truncated');
     position += length;
-    return bytes.subarray(position - length, position);
+    return position - length;
   };
-  const number = (): number => take(4).readInt32BE();
-  const value = (length = number()): Buffer | null => (length === -1 ? null : take(length));
-  const [timestamp, offset] = [readInt64(take(8), 0), take(8).readBigInt64BE()];
+  const number = (): number => bytes.readInt32BE(skip(4));
+  const value = (length = number()): Buffer | null => (length === -1 ? null : bytes.subarray(skip(length), position));
+  const timestamp = readInt64(bytes, skip(8));
+  longView.setInt32(0, number());
+  longView.setInt32(4, number());
+  const offset = longView.getBigInt64(0);
   const topic = String(value());
   const partition = number();
   const headers: ConsumedHeader[] = [];
@@ -56,16 +67,22 @@ export function decodeBufferValue(bytes: Buffer): BufferValue {
   const length = number();
   const oldValue = length === sameAsBefore ? before : value(length);
   const record = { timestamp, offset, topic, partition, headers };
-  return { record, before, oldValue, newValue: value(), time: readInt64(take(8), 0) };
+  return { record, before, oldValue, newValue: value(), time: readInt64(bytes, skip(8)) };
 }
 
 function sizeOf(value: Buffer | null): number {
   return value?.length ?? 0;
 }
 
+/** Returns the offset after the text. */
+function writeText(text: string, target: Buffer, offset: number): number {
+  const length = target.write(text, offset + 4);
+  return target.writeInt32BE(length, offset) + length;
+}
+
 /** Returns the offset after the value. */
 function writeSized(value: Buffer | null, target: Buffer, offset: number): number {
   const start = target.writeInt32BE(value?.length ?? -1, offset);
-  if (value !== null) target.set(value, start);
+  if (value !== null) copyInto(value, target, start);
   return start + sizeOf(value);
 }

@@ -1,11 +1,12 @@
-import { int32, int64, readInt64 } from '../serialization/int64.ts';
+import { int64, readInt64 } from '../serialization/int64.ts';
 import type { SerdeOf } from '../serialization/serde-of.ts';
 import { compacted, deletedAfter } from './changelog-configs.ts';
+import { copyInto } from './engine/bytes.ts';
 import type { Row, Rows } from './rows.ts';
 import { Segments } from './segments.ts';
 import { StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { RestorableStore, StoreDefinition, StoreHost } from './store-definition.ts';
-import { type Span, timeBytes, timedKey } from './timed-keys.ts';
+import { type Span, timeBytes, timedKey, timeWithKey } from './timed-keys.ts';
 
 /** Stores the records of one side of a stream-stream join, for later records of the other side. */
 export interface JoinWindowStore<K, V> {
@@ -91,8 +92,11 @@ export function outerJoinStore<K, L, R>(
       left: new StoreCodec<K, L | R>({ key, value: left as SerdeOf<L | R> }, host.changelogTopic),
       right: new StoreCodec<K, L | R>({ key, value: right as SerdeOf<L | R> }, host.changelogTopic),
     };
-    const keyOf = ({ side, key, time }: OuterJoinKey<K>): Buffer =>
-      Buffer.concat([int64(time), Buffer.of(side === 'left' ? 1 : 0), codecs[side].keyBytes(key)]);
+    const keyOf = ({ side, key, time }: OuterJoinKey<K>): Buffer => {
+      const id = timeWithKey(time, codecs[side].keyBytes(key), 1);
+      id[8] = Number(side === 'left');
+      return id;
+    };
     const remove = (id: Buffer): void => {
       rows.delete(id);
       host.logChange({ key: id, value: null, timestamp: host.current().timestamp });
@@ -108,8 +112,7 @@ export function outerJoinStore<K, L, R>(
         const { timestamp } = host.current();
         const id = keyOf(key);
         const written = codecs[key.side].valueBytes(value) as Buffer;
-        const entry = Buffer.concat([Buffer.of(key.side === 'left' ? 1 : 0), written]);
-        const list = listBytes([...listOf(rows.get(id)?.value), entry]);
+        const list = appended(rows.get(id)?.value ?? emptyList, key.side, written);
         rows.set(id, { value: list, timestamp });
         due.include(key.side, key.time);
         host.logChange({ key: id, value: list, timestamp });
@@ -172,14 +175,21 @@ class DueRecords {
   }
 }
 
-function listBytes(entries: readonly Buffer[]): Buffer {
-  const parts = entries.flatMap((entry) => [int32(entry.length), entry]);
-  return Buffer.concat([Buffer.of(1), int32(entries.length), ...parts]);
+/** A list begins with a flag and the number of its entries. */
+const emptyList = Buffer.of(1, 0, 0, 0, 0);
+
+/** An entry has its length, its side and its value. */
+function appended(list: Buffer, side: Side, value: Buffer): Buffer {
+  const bytes = Buffer.allocUnsafe(list.length + 5 + value.length);
+  copyInto(list, bytes, 0);
+  bytes.writeInt32BE(listOf(list).length + 1, 1);
+  bytes[bytes.writeInt32BE(1 + value.length, list.length)] = Number(side === 'left');
+  copyInto(value, bytes, list.length + 5);
+  return bytes;
 }
 
 /** Throws a `RangeError` for malformed bytes. */
-export function listOf(list: Buffer | undefined): Buffer[] {
-  if (list === undefined) return [];
+export function listOf(list: Buffer): Buffer[] {
   const entries: Buffer[] = [];
   for (let position = 5; position < list.length; ) {
     const start = position + 4;

@@ -42,7 +42,8 @@ function remaining({ from, to }: Range<Buffer>, { resume, reverse }: Scan): Rang
 /** Scans a store in which the position of a row is its key. */
 export function* scanKeys(scan: Scan, rows: Rows, get: (key: Buffer) => Row<Buffer> | undefined): Scanned {
   if (scan.key === undefined) {
-    for (const [key, row] of rows.range(remaining(scan, scan))) yield [key, { key, ...row }];
+    for (const [key, row] of rows.range(remaining(scan, scan)))
+      yield [key, { key, value: row.value, timestamp: row.timestamp }];
     return;
   }
   const row = get(scan.key);

@@ -53,11 +53,13 @@ export abstract class SegmentedStore<K, V> extends LoggedStore<Windowed<K>, K, V
   }
 
   override put(key: Windowed<K>, value: V | null, timestamp?: number): void {
-    const { lastStart } = this.rows;
-    if (value !== null && this.retainedFrom(key.window) < this.earliest) this.host.onExpired?.();
+    const { lastStart, earliest, latest } = this.rows;
+    const time = this.retainedFrom(key.window);
+    if (value !== null && time < earliest) this.host.onExpired?.();
+    // Expiry must not depend on when the cache is flushed, so no update may stay in it alone while windows expire.
+    if (time > latest) this.logged.settle();
     super.put(key, value, timestamp);
-    // Expiry must not depend on when the cache is flushed.
-    this.logged.settle();
+    if (time > latest || time < earliest) this.logged.settle();
     if (this.host.joins === undefined || this.rows.lastStart === lastStart) return;
     // Nor must the moment at which a lagging table loses a segment.
     const [oldest] = this.rows.expiredSegments();

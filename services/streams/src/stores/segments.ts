@@ -202,5 +202,7 @@ function indexPart(start: number): number {
 }
 
 function rotated(bytes: Buffer, at: number): Buffer {
-  return Buffer.concat([bytes.subarray(at), bytes.subarray(0, at)]);
+  const result = Buffer.allocUnsafe(bytes.length);
+  for (let i = 0; i < bytes.length; i++) result[i] = bytes[(i + at + bytes.length) % bytes.length]!;
+  return result;
 }

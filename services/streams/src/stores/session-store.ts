@@ -62,6 +62,7 @@ class LoggedSessionStore<K, V> extends SegmentedStore<K, V> implements SessionSt
   }
 
   scan(scan: Scan): Scanned {
+    this.logged.settle();
     return scanSegments(scan, this.rows, { from: scan.timeFrom, to: Number.MAX_SAFE_INTEGER }, (place, { value }) => {
       const window = windowOf(place);
       if (window.start > scan.timeTo) return undefined;

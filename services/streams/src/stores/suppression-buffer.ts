@@ -1,11 +1,11 @@
 import type { Change, StreamRecord } from '../record.ts';
-import { int64, readInt64 } from '../serialization/int64.ts';
+import { readInt64 } from '../serialization/int64.ts';
 import { decodeBufferValue, encodeBufferValue, formatVersion } from './buffer-value.ts';
 import { compacted } from './changelog-configs.ts';
 import type { Row, Rows } from './rows.ts';
 import { StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { JoinedStore, RestorableStore, RestoredChange, StoreDefinition, StoreHost } from './store-definition.ts';
-import { nowhere, type Span } from './timed-keys.ts';
+import { nowhere, type Span, timeWithKey } from './timed-keys.ts';
 
 /** Buffers the suppressed updates of a table, one for each row. */
 export interface SuppressionBuffer<K, V> {
@@ -38,7 +38,8 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore, Jo
   readonly #buffered: Rows;
   /** An index without values. Each key consists of that time and the row's key. */
   readonly #order: Rows;
-  readonly #changed = new Set<string>();
+  /** The changelog records that the next flush writes, by their keys. */
+  readonly #changed = new Map<string, { readonly key: Buffer; readonly value: Buffer | null }>();
   /** No update is earlier. This bound lets most records skip the index lookup. */
   #earliest = 0;
 
@@ -66,7 +67,7 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore, Jo
     const time = known?.timestamp ?? given;
     const value = encodeBufferValue({ record: this.#host.current(), before, oldValue, newValue, time });
     this.#replace(bytes, known, { value, timestamp: time });
-    this.#changed.add(bytes.toString('latin1'));
+    this.#changed.set(bytes.toString('latin1'), { key: bytes, value });
   }
 
   restore({ key, value, headers = [] }: RestoredChange): void {
@@ -90,7 +91,7 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore, Jo
       const key = place.subarray(8);
       const buffered = this.#buffered.get(key)!;
       this.#replace(key, buffered, undefined);
-      this.#changed.add(key.toString('latin1'));
+      this.#changed.set(key.toString('latin1'), { key, value: null });
       const { record, before, newValue } = decodeBufferValue(buffered.value);
       const value = { newValue: this.#codec.value(newValue), oldValue: this.#codec.value(before) };
       const { timestamp, headers } = record;
@@ -110,11 +111,9 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore, Jo
   }
 
   flush(): void {
-    for (const text of this.#changed) {
-      const key = Buffer.from(text, 'latin1');
-      const buffered = this.#buffered.get(key);
-      if (buffered === undefined) this.#host.logChange({ key, value: null });
-      else this.#host.logChange({ key, value: buffered.value, headers: [['v', Buffer.of(formatVersion)]] });
+    for (const { key, value } of this.#changed.values()) {
+      if (value === null) this.#host.logChange({ key, value });
+      else this.#host.logChange({ key, value, headers: [['v', Buffer.of(formatVersion)]] });
     }
     this.#changed.clear();
   }
@@ -126,9 +125,9 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore, Jo
     if (row === undefined) this.#buffered.delete(key);
     else this.#buffered.set(key, row);
     if (old?.timestamp === row?.timestamp) return;
-    if (old !== undefined) this.#order.delete(Buffer.concat([int64(old.timestamp), key]));
+    if (old !== undefined) this.#order.delete(timeWithKey(old.timestamp, key));
     if (row === undefined) return;
-    this.#order.set(Buffer.concat([int64(row.timestamp), key]), nothing);
+    this.#order.set(timeWithKey(row.timestamp, key), nothing);
     this.#earliest = Math.min(this.#earliest, row.timestamp);
   }
 }

@@ -27,6 +27,14 @@ export function keyWithTime(key: Buffer, time: number, suffixBytes: number): Buf
   return bytes;
 }
 
+/** The key of a row in an index by time. `gap` bytes after the time are left to the caller. */
+export function timeWithKey(time: number, key: Buffer, gap = 0): Buffer {
+  const bytes = Buffer.allocUnsafe(8 + gap + key.length);
+  writeTime(time, bytes, 0);
+  copyInto(key, bytes, 8 + gap);
+  return bytes;
+}
+
 export function writeTime(time: number, target: Buffer, offset: number): void {
   if (!(time >= 0 && time <= Number.MAX_SAFE_INTEGER))
     throw new RangeError(`${time} is not a timestamp in milliseconds since the epoch`);

@@ -44,6 +44,8 @@ export function window<const Name extends string, K, V>(
 
 class LoggedWindowStore<K, V> extends SegmentedStore<K, V> implements WindowStore<K, V>, ScannableStore {
   readonly #size: number;
+  /** An aggregation reads and then writes the same window. */
+  #last: { readonly key: Buffer; readonly start: number; readonly bytes: Buffer } | undefined;
 
   constructor(host: StoreHost, codec: StoreCodec<K, V>, { size, retention }: WindowStoreOptions) {
     super(host, codec, retention, timeBytes);
@@ -63,8 +65,10 @@ class LoggedWindowStore<K, V> extends SegmentedStore<K, V> implements WindowStor
   }
 
   scan(scan: Scan): Scanned {
+    this.logged.settle();
     return scanSegments(scan, this.rows, { from: scan.timeFrom, to: scan.timeTo }, (place, row) => ({
-      ...row,
+      value: row.value,
+      timestamp: row.timestamp,
       key: place.subarray(0, -timeBytes),
       window: this.#windowOf(place),
     }));
@@ -74,8 +78,10 @@ class LoggedWindowStore<K, V> extends SegmentedStore<K, V> implements WindowStor
     return start;
   }
 
-  protected keyBytes({ key, window }: Windowed<K>): Buffer {
-    return timedKey(this.codec.keyBytes(key), window.start);
+  protected keyBytes({ key: given, window: { start } }: Windowed<K>): Buffer {
+    const key = this.codec.keyBytes(given);
+    if (this.#last?.key !== key || this.#last.start !== start) this.#last = { key, start, bytes: timedKey(key, start) };
+    return this.#last.bytes;
   }
 
   protected keyOf(bytes: Buffer): Windowed<K> {
