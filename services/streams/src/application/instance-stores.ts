@@ -5,6 +5,7 @@ import type { TaskStore } from '../stores/task-state.ts';
 import { taskStoreOf } from '../tasks/state-of.ts';
 import type { LiveThread } from '../threads/supervisor.ts';
 import type { Topology } from '../topology/topology.ts';
+import type { ThreadStatus } from '../worker/thread-context.ts';
 import { taskGroups } from './plan.ts';
 import type { Settings } from './settings.ts';
 
@@ -16,6 +17,9 @@ export class InstanceStores implements QuerySource {
   readonly #threads: () => readonly LiveThread[];
   /** Store → the ids of its tasks, by partition. */
   readonly #tasks = new Map<string, readonly string[]>();
+  /** Every query needs them. They hold until a thread reports a new status. */
+  readonly #locations = new Map<string, readonly StoreLocation[]>();
+  #statuses: readonly ThreadStatus[] = [];
 
   constructor(topology: Topology, settings: Settings, threads: () => readonly LiveThread[]) {
     this.#topology = topology;
@@ -27,6 +31,7 @@ export class InstanceStores implements QuerySource {
 
   /** `counts` maps each topic to its number of partitions. */
   layOut(counts: ReadonlyMap<string, number>): void {
+    this.#locations.clear();
     for (const { store } of this.#topology.globals) this.#tasks.set(store, ['global']);
     for (const { id, topics, stores } of taskGroups(this.#topology, this.#settings.applicationId, counts.keys())) {
       const length = Math.max(0, ...topics.map((topic) => counts.get(topic) ?? 0));
@@ -36,7 +41,17 @@ export class InstanceStores implements QuerySource {
   }
 
   locations(store: string): readonly StoreLocation[] {
-    const statuses = this.#threads().map(({ status }) => status);
+    const threads = this.#threads();
+    if (threads.length !== this.#statuses.length || threads.some(({ status }, i) => status !== this.#statuses[i])) {
+      this.#statuses = threads.map(({ status }) => status);
+      this.#locations.clear();
+    }
+    if (!this.#locations.has(store)) this.#locations.set(store, this.#locate(store));
+    return this.#locations.get(store)!;
+  }
+
+  #locate(store: string): readonly StoreLocation[] {
+    const statuses = this.#statuses;
     // A range query would silently miss rows if the tasks of one thread were unknown.
     const hasJoined = statuses.filter(({ state, active }) => state === 'running' || active.length > 0);
     if (hasJoined.length < this.#settings.threads) return [];

@@ -44,7 +44,12 @@ export class QueriedStore<K, V> {
   locationOf(key: K): StoreLocation {
     const bytes = this.keyBytes(key);
     const locations = this.locations();
-    return locations[partitionForKey(this.#partitionKey?.(bytes) ?? bytes, locations.length)]!;
+    const location = locations[this.#partitionOf(bytes, locations.length)]!;
+    return { ...location, standbys: [...location.standbys] };
+  }
+
+  #partitionOf(key: Buffer, partitions: number): number {
+    return partitionForKey(this.#partitionKey?.(key) ?? key, partitions);
   }
 
   keyBytes(key: K): Buffer {
@@ -62,26 +67,23 @@ export class QueriedStore<K, V> {
   async page(request: PageRequest<K>, options: QueryOptions): Promise<Page<K, V>> {
     const cursor = request.after === undefined ? undefined : readCursor(request.after);
     const query = this.#queryOf(request, options, cursor?.place);
-    const partitions = this.#partitions(request.key, options, cursor?.partitions);
-    const ask = async (partition: number) => {
-      const result = await this.#source.run(this.name, query, partition);
-      if (result === undefined) throw new StoreNotReadyError(this.name);
-      return result;
-    };
-    const { rows, next } = mergeResults(await Promise.all(partitions.map(ask)), query);
+    const partitions = this.#partitions(query.key && asBuffer(query.key), options, cursor?.partitions);
+    const results = await Promise.all(partitions.map((partition) => this.#source.run(this.name, query, partition)));
+    if (!results.every((result) => result !== undefined)) throw new StoreNotReadyError(this.name);
+    const { rows, next } = mergeResults(results, query);
     return { rows: rows.map((row) => this.#read(row)), next: next && writeCursor(partitions, next), partitions };
   }
 
   #queryOf(request: PageRequest<K>, { uncommitted, stale }: QueryOptions, after: Buffer | undefined): Query {
     const { timeFrom, timeTo, asOf, reverse, limit = 1_000 } = request;
-    const [key, from, to] = [request.key, request.from, request.to].map((one) =>
-      one === undefined ? undefined : this.keyBytes(one),
-    );
+    const key = request.key === undefined ? undefined : this.keyBytes(request.key);
+    const from = request.from === undefined ? undefined : this.keyBytes(request.from);
+    const to = request.to === undefined ? undefined : this.keyBytes(request.to);
     if (!Number.isInteger(limit) || limit < 1 || limit > scannedRowsMax)
       throw new InvalidQueryError(`limit must be a whole number from 1 to ${scannedRowsMax}, not ${limit}`);
-    for (const [name, time = 0] of Object.entries({ timeFrom, timeTo, asOf }))
-      if (!Number.isSafeInteger(time) || time < 0)
-        throw new InvalidQueryError(`${name} must be whole milliseconds since the epoch, not ${time}`);
+    checkTime('timeFrom', timeFrom);
+    checkTime('timeTo', timeTo);
+    checkTime('asOf', asOf);
     if ((from ?? to) !== undefined && key !== undefined)
       throw new InvalidQueryError('specify either key, or from and to');
     if ((from ?? to) !== undefined && this.hasWindows)
@@ -93,10 +95,10 @@ export class QueriedStore<K, V> {
     return { store: this.name, key, from, to, timeFrom, timeTo, asOf, reverse, after, limit, uncommitted, stale };
   }
 
-  #partitions(key: K | undefined, { partition, stale }: QueryOptions, pinned: number[] | undefined): number[] {
+  #partitions(key: Buffer | undefined, { partition, stale }: QueryOptions, pinned: number[] | undefined): number[] {
     const locations = this.locations();
     const isHere = ({ local }: StoreLocation): boolean => local === 'active' || (local === 'standby' && stale === true);
-    const only = partition ?? (key === undefined ? undefined : this.locationOf(key).partition);
+    const only = partition ?? (key && this.#partitionOf(key, locations.length));
     const wanted = only === undefined ? (pinned ?? locations.filter(isHere).map((one) => one.partition)) : [only];
     for (const one of wanted) {
       const location = locations[one];
@@ -108,9 +110,15 @@ export class QueriedStore<K, V> {
   }
 
   #read({ key, value, timestamp, window, validTo }: PlacedRow): QueriedRow<K, V> {
-    const row = this.#codec.row({ value: asBuffer(value), timestamp });
-    return { key: this.keyOf(key), ...row, ...(window && { window }), ...(validTo !== undefined && { validTo }) };
+    const row = { key: this.keyOf(key), value: this.#codec.value(asBuffer(value)) as V, timestamp };
+    if (window !== undefined) return { key: row.key, value: row.value, timestamp, window };
+    return validTo === undefined ? row : { ...row, validTo };
   }
+}
+
+function checkTime(name: string, time = 0): void {
+  if (!Number.isSafeInteger(time) || time < 0)
+    throw new InvalidQueryError(`${name} must be whole milliseconds since the epoch, not ${time}`);
 }
 
 /** A cursor lists its partitions, so that a migration between two pages causes an error rather than missing rows. */

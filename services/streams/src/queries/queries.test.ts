@@ -100,6 +100,14 @@ describe('a view', () => {
     await expect(view.get('a')).rejects.toThrow('read it with fetch()');
   });
 
+  test('finds the windows and sessions that are only in the cache', async () => {
+    const windows = window('s', text, { size: 5, retention: 30 });
+    for (const { store, source } of [instance(windows), instance(session('s', text, { retention: 30 }))]) {
+      for (const value of ['first', 'second']) store.put({ key: 'a', window: { start: 0, end: 5 } }, value);
+      expect(await valuesOf(storeView(source, 's', { uncommitted: true }).fetch('a'))).toEqual(['second']);
+    }
+  });
+
   test('reads a version as of a time', async () => {
     const { store, view, commit } = instance(versioned('s', text, { historyRetention: 100 }));
     store.put('a', 'new', 9);

@@ -39,9 +39,10 @@ const pageBytesMax = 1024 * 1024;
 export function runQuery(state: TaskState, query: Query): QueryResult {
   const { store: name, timeFrom = 0, timeTo = Number.MAX_SAFE_INTEGER, asOf, reverse, limit } = query;
   const store = (query.uncommitted === true ? state.store(name) : state.committedStore(name)) as ScannableStore;
-  const [key, from, to, resume] = [query.key, query.from, query.to, query.after].map(
-    (bytes) => bytes && asBuffer(bytes),
-  );
+  const key = query.key && asBuffer(query.key);
+  const from = query.from && asBuffer(query.from);
+  const to = query.to && asBuffer(query.to);
+  const resume = query.after && asBuffer(query.after);
   const rows: PlacedRow[] = [];
   let [scanned, bytes] = [0, 0];
   let last: Buffer | undefined;
@@ -50,7 +51,8 @@ export function runQuery(state: TaskState, query: Query): QueryResult {
     if (rows.length >= limit || scanned++ >= scannedRowsMax || bytes >= pageBytesMax) return { rows, next: last };
     last = place;
     if (row === undefined) continue;
-    rows.push({ ...row, place });
+    const { value, timestamp, window, validTo } = row;
+    rows.push({ key: row.key, value, timestamp, window, validTo, place });
     bytes += place.length + row.value.length;
   }
   return { rows, next: undefined };
@@ -58,6 +60,7 @@ export function runQuery(state: TaskState, query: Query): QueryResult {
 
 /** Merges the results of several partitions into one page. */
 export function mergeResults(results: readonly QueryResult[], { limit, reverse }: Query): QueryResult {
+  if (results.length === 1) return results[0]!;
   const order = (a: Uint8Array, b: Uint8Array): number =>
     reverse === true ? Buffer.compare(b, a) : Buffer.compare(a, b);
   const all = results.flatMap(({ rows }) => rows).sort((a, b) => order(a.place, b.place));
@@ -70,5 +73,5 @@ export function mergeResults(results: readonly QueryResult[], { limit, reverse }
 
 /** A Buffer arrives in another thread as a plain Uint8Array. */
 export function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }

@@ -16,11 +16,13 @@ export function storeView<K, V>(source: QuerySource, name: string, options: Quer
     check(key, false);
     return (await store.page({ key, asOf }, options)).rows[0];
   };
-  async function* rows(request: PageRequest<K>): AsyncIterable<QueriedRow<K, V>> {
+  async function* rows(request: PageRequest<K>, isFetch = false): AsyncIterable<QueriedRow<K, V>> {
+    if (isFetch) check(request.key as K, true);
     let after: string | undefined;
     do {
       const page = await store.page({ ...request, after }, options);
-      yield* page.rows;
+      // `yield*` would wrap each row in further promises.
+      for (const one of page.rows) yield one;
       after = page.next;
     } while (after !== undefined);
   }
@@ -32,10 +34,7 @@ export function storeView<K, V>(source: QuerySource, name: string, options: Quer
     get: async (key, asOf) => (await row(key, asOf))?.value,
     range,
     all: range,
-    async *fetch(key, times) {
-      check(key, true);
-      yield* rows({ ...times, key }) as ReturnType<StoreView<K, V>['fetch']>;
-    },
+    fetch: (key, times) => rows({ ...times, key }, true) as ReturnType<StoreView<K, V>['fetch']>,
     page: (request = {}) => store.page(request, options),
   };
 }
