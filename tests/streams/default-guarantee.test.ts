@@ -147,6 +147,17 @@ test('a backlog is committed in few transactions, and later records without dela
   expect(await last(world)).toBe('k0=2001');
 });
 
+test('a backlog does not flush a large cache because an earlier commit was quick', async () => {
+  const world = await World.start(['in', 'out']);
+  const keyOf = (i: number): string => String(i % 500).padStart(1_000, 'k');
+  await world.write('in', ...records(3_000).map((record, i) => ({ ...record, key: keyOf(i) })));
+  const process = new BlockingProcess(world.sim, 'busy');
+  const declare = (builder: StreamsBuilder) => count(builder.stream('in', text).peek(() => process.block(0.5)));
+  await world.run(() => topologyOf(declare), { ...defaults, runtime: process.runtime });
+  await world.settle();
+  expect((await world.read('out')).length).toBeLessThan(675);
+});
+
 /** Copies each record before the slow function, so that a transaction is open during the call. */
 const slowly = (call: (value: string) => unknown) => (builder: StreamsBuilder) => {
   const stream = builder.stream('in', text);

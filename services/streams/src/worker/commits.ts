@@ -20,6 +20,8 @@ const flushMsMax = 250;
 const reportMs = { min: 100, max: 5_000, perCommitMs: 20 };
 /** In a backlog, the interval grows until commits take only this share of the time. */
 const commitShare = 0.01;
+/** How fast a commit flushes the caches. The duration of the last one does not show how full they are now. */
+const flushedBytesPerMs = 20_000;
 /** A partition with this lag has a backlog, rather than a fetch in progress. */
 const backlogMin = 100;
 
@@ -143,7 +145,8 @@ export class Commits {
 
   #intervalMs(tasks: readonly ActiveTask[]): number {
     const { commitInterval, backlogCommitInterval } = this.#context.settings;
-    const longMs = Math.min(backlogCommitInterval, this.#commitMs / commitShare);
+    const flushMs = sum(tasks, ({ state }) => state.cacheBytes) / flushedBytesPerMs;
+    const longMs = Math.min(backlogCommitInterval, Math.max(this.#commitMs, flushMs) / commitShare);
     return longMs > commitInterval && tasks.some(hasBacklog) ? longMs : commitInterval;
   }
 
