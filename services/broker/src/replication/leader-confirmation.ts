@@ -36,8 +36,9 @@ export class LeaderConfirmation {
   async confirm(partition: Partition): Promise<boolean> {
     const { leader, leaderEpoch } = partition.state;
     if (leader === undefined) return false;
-    const electable = [...leader.inSync.maximal, ...leader.inSync.eligible].map(({ brokerId }) => brokerId);
-    const others = electable.filter((brokerId) => brokerId !== leader.leadership.self.brokerId);
+    const others: number[] = [];
+    for (const members of [leader.inSync.maximal, leader.inSync.eligible])
+      for (const { brokerId } of members) if (brokerId !== leader.leadership.self.brokerId) others.push(brokerId);
     if (others.length > 0 && !(await this.#sync.catchUpWith(others))) return false;
     // The role of the replica follows the metadata a little later.
     const state = topicById(this.#publisher.image, partition.topicId)?.partitions[partition.index]?.state;

@@ -38,11 +38,14 @@ interface Round {
 /**
  * Ensures that this broker's metadata is at least as recent as the metadata of some other brokers. Either of two
  * sources ensures this: one read from the coordinators, or the metadata position of each of these brokers. A round
- * begins with the cheaper source, and adds the other if that one fails or is slow. The protocol does not depend on clocks.
+ * begins with the cheaper source, and adds the other if that one fails or is slow. The protocol does not depend on
+ * clocks.
  */
 export class MetadataSync {
   readonly #options: MetadataSyncOptions;
   #nextCallers: Caller[] = [];
+  /** The results of the next round by their brokers, because a request can ask for thousands of partitions. */
+  readonly #nextResults = new Map<string | IsEnough, Promise<boolean>>();
   #round: Round | undefined;
   /**
    * Only one read runs at a time, because reads would accumulate in the session while the coordinators are unavailable.
@@ -67,10 +70,13 @@ export class MetadataSync {
    */
   catchUpWith(brokerIds: readonly number[], isEnough?: IsEnough): Promise<boolean> {
     if (this.#isClosed) return Promise.resolve(false);
-    return new Promise((resolve) => {
-      this.#nextCallers.push({ brokerIds, isEnough, resolve });
-      this.#options.turnEnd.schedule(this.#startRound);
-    });
+    const key = isEnough ?? brokerIds.join();
+    const shared = this.#nextResults.get(key);
+    if (shared !== undefined) return shared;
+    const result = new Promise<boolean>((resolve) => this.#nextCallers.push({ brokerIds, isEnough, resolve }));
+    this.#nextResults.set(key, result);
+    this.#options.turnEnd.schedule(this.#startRound);
+    return result;
   }
 
   close(): void {
@@ -83,6 +89,7 @@ export class MetadataSync {
     if (this.#round !== undefined || this.#nextCallers.length === 0) return;
     const { timers } = this.#options;
     const callers = this.#nextCallers.splice(0);
+    this.#nextResults.clear();
     const brokerIds = new Set(callers.flatMap((caller) => caller.brokerIds));
     const round: Round = { callers: new Set(callers), brokerIds, timers: [], wantsRead: false };
     this.#round = round;
