@@ -191,6 +191,8 @@ export class LogCleaner {
       mapBytesMax: settings.dedupeBufferBytes,
       ...permit,
       earlyMs: this.#states.earlyMsOf(log),
+      // A busy state log is cleaned so often that it would end the pacing of every round of the backup.
+      isUrgent: lane === 'topics',
       workers: this.#workers,
       signal: this.#stopping.signal,
       throttle: (readBytes) => this.#throttle(readBytes),

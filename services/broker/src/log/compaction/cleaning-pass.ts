@@ -33,7 +33,9 @@ export interface PassOptions extends RemovalPermit {
   /** All replicas are in the ISR. */
   readonly isFullyReplicated: boolean;
   /** Awaited before a cleaned segment replaces the records that a backup may be reading. */
-  readonly beforeSwap?: (signal: AbortSignal) => Promise<void> | undefined;
+  readonly beforeSwap?: (waiter: Pick<PassOptions, 'signal' | 'isUrgent'>) => Promise<void> | undefined;
+  /** Whether that wait should make the backup hurry. */
+  readonly isUrgent: boolean;
   /** Where the copy in the backup ends. It would have to start over if it missed a tombstone or a marker. */
   readonly unsavedFrom?: () => Promise<number | undefined>;
   readonly workers: Workers;
@@ -196,7 +198,7 @@ export class CleaningPass {
         return true;
       }
       await cleaned.finish();
-      const delay = this.#options.beforeSwap?.(this.#options.signal);
+      const delay = this.#options.beforeSwap?.(this.#options);
       if (delay !== undefined) await delay.then(() => this.#options.signal.throwIfAborted());
       const removalsEnd = Math.min(this.#endOffset, rules.unsavedFrom ?? this.#endOffset);
       const removals = { markers: markers.removed, below: this.#hasRemoved ? removalsEnd : 0 };

@@ -1,6 +1,5 @@
 import { type Timer, within } from '@naru/runtime';
 import type { Manifest } from '../../backup-core/manifest.ts';
-import { isInternalTopic } from '../../controller/core/topic-name.ts';
 import type { CompactionPermit } from '../../log/compaction/cleaner.ts';
 import { StorageError } from '../../log/log-errors.ts';
 import type { CleanupGate, LogName } from '../../log/log-manager-options.ts';
@@ -75,9 +74,7 @@ export class StartGate implements CleanupGate {
   compactionOf(log: PartitionLog): CompactionPermit | undefined {
     if (this.#isTiered(log)) return undefined;
     const permit = this.#expiry.compactionOf(log);
-    // A busy internal topic is cleaned so often that it would end the pacing of every round of the backup.
-    const isUrgent = !isInternalTopic(log.topic);
-    return permit && { ...permit, beforeSwap: (signal) => this.delay.wait(log, 'compaction', { signal, isUrgent }) };
+    return permit && { ...permit, beforeSwap: (waiter) => this.delay.wait(log, 'compaction', waiter) };
   }
 
   deletionsOf(log: PartitionLog): DeletedRecords {
