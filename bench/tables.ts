@@ -5,6 +5,7 @@ import { cellsOf, type Figure, formatNumber, median } from './report.ts';
 type Table = readonly (readonly string[])[];
 
 const requestsMax = 8;
+const surveyRowsMax = 40;
 const asides = /^limit: |(warm-up|JVM compilers|: main threads? .*)$/i;
 
 export function markdownTable([header = [], ...rows]: Table): string {
@@ -15,6 +16,10 @@ export function markdownTable([header = [], ...rows]: Table): string {
 export function tablesOf(benchmark: string, figures: readonly Figure[], kafkaName: string): Table[] {
   const results = resultsOf(figures);
   if (benchmark === 'bad-host' || benchmark === 'full-load') return tablesByCase(results);
+  if (benchmark === 'survey') {
+    const { rows = [], summary = [] } = Object.groupBy(results, ({ unit }) => (unit === '/s' ? 'rows' : 'summary'));
+    return [summary, rows.slice(0, surveyRowsMax)].map((own) => cellsOf(own, kafkaName));
+  }
   // The figures of `requests` begin with the longest block, and end with two that summarize all cases.
   if (benchmark === 'requests') results.splice(requestsMax, results.length - requestsMax - 2);
   return [cellsOf(results, kafkaName)];

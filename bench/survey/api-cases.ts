@@ -208,7 +208,11 @@ const changes: Record<string, ApiCase> = {
   },
   AlterPartitionReassignments: {
     input: partitions,
-    values: { replicas: [1, 2, 3], target: [1, 2, 3], allowReplicationFactorChange: true },
+    // Another order of the followers changes the metadata, and copies nothing.
+    async prepare() {
+      const replicas = ++serial % 2 === 0 ? [1, 2, 3] : [1, 3, 2];
+      return { replicas, target: replicas };
+    },
   },
   AlterRebalance: {},
   CreateTopics: { input: few('topics'), values: { numPartitions: 1, replicationFactor: 3, validateOnly: false } },

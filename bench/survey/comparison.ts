@@ -21,9 +21,9 @@ export interface Comparison<Case extends Operation> {
   readonly durationMs: number;
 }
 
-/** Kafka is warm after a round in which its compilers have worked for less than this share of the time. */
-const compilingShare = 0.15;
-const roundsMax = 8;
+/** The rounds continue while one gains this share, or while Kafka's compilers work for this share of its time. */
+const warmingShare = 0.2;
+const roundsMax = 6;
 
 export async function* compare<Case extends Operation>(
   comparison: Comparison<Case>,
@@ -56,18 +56,26 @@ export async function* compare<Case extends Operation>(
   }
 }
 
-/** Each round times all sizes, and the last one counts. Naru gets two rounds. */
+/** Each round times all sizes, and the best time of each counts, because background work can spoil a short round. */
 async function timeWarm<Case extends Operation>(
-  { pids }: System,
+  system: System,
   timer: Timer<Case>,
   one: Case,
   durationMs: number,
 ): Promise<Cost[]> {
-  for (let round = 1; ; round++) {
-    const [startMs, compiled] = [performance.now(), compilerSecondsOf(pids)];
-    const costs: Cost[] = [];
-    for (const size of one.sizes) costs.push(await timer.time(one, size, durationMs));
-    const isCompiling = 1_000 * (compilerSecondsOf(pids) - compiled) > compilingShare * (performance.now() - startMs);
-    if (round === roundsMax || (round > 1 && !isCompiling)) return costs;
+  const best: Cost[] = [];
+  await untilQuiet(system, 3_000, 100);
+  for (let round = 1; round <= roundsMax; round++) {
+    const [startMs, compiled] = [performance.now(), compilerSecondsOf(system.pids)];
+    let hasImproved = false;
+    for (const [i, size] of one.sizes.entries()) {
+      const cost = await timer.time(one, size, durationMs);
+      const bestMs = best[i]?.elapsedMs ?? Number.POSITIVE_INFINITY;
+      hasImproved ||= cost.elapsedMs < (1 - warmingShare) * bestMs;
+      if (cost.elapsedMs < bestMs) best[i] = cost;
+    }
+    const compilingMs = 1_000 * (compilerSecondsOf(system.pids) - compiled);
+    if (!hasImproved && !(compilingMs > warmingShare * (performance.now() - startMs))) break;
   }
+  return best;
 }
