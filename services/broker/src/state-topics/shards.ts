@@ -81,7 +81,8 @@ export class Shards<OwnShard extends Shard> {
     // A broker that has lost its session has no shards until it is elected again.
     const isMissing = publisher.image.topics.get(topic)?.partitions.some(({ state }, index) => {
       if (state === undefined || this.#shards.get(index)?.isActive) return false;
-      if (state.leader >= 0) return state.leader === brokerId;
+      // Clients ask the registered brokers, and an election follows the end of a registration only later.
+      if (publisher.image.brokers.has(state.leader) || state.leader === brokerId) return state.leader === brokerId;
       return [...state.isr, ...state.elr].some((member) => member.brokerId === brokerId);
     });
     return isMissing || [...this.#shards.values()].some((shard) => shard.isLoading);
