@@ -56,7 +56,7 @@ public class Operations {
     var partitions = Map.of("written", 6, "tail", 6, "wide", 300, "history", 3, "small", 3, "large", 3, "jobs", 1);
     admin.createTopics(partitions.keySet().stream().map(name -> new NewTopic(name, partitions.get(name), (short) 3)).toList()).all().get();
     historyStartMs = System.currentTimeMillis() - HISTORY;
-    try (var batches = producer(); var singles = producer("batch.size=0", "linger.ms=0", "acks=1", "max.in.flight.requests.per.connection=50")) {
+    try (var batches = producer(); var singles = producer("batch.size=0", "linger.ms=0", "acks=1", "enable.idempotence=false", "max.in.flight.requests.per.connection=50")) {
       for (int i = 0; i < HISTORY; i++) batches.send(new ProducerRecord<>("history", i % 3, historyStartMs + i, null, json()));
       for (int i = 0; i < 200_000; i++) batches.send(new ProducerRecord<>("jobs", json()));
       for (int i = 0; i < 30; i++) batches.send(new ProducerRecord<>("large", i % 3, null, bytes(800_000)));

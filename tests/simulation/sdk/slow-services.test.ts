@@ -85,7 +85,7 @@ test('the steps of an admin call share one timeout, and its error has no fractio
     await admin.resetOffsets({ groupId: 'g', topic: 'in' });
     delayMs = 300;
     const calls = [
-      () => admin.fetchTopicOffsets('in', { timeoutMs: 1_000 }),
+      () => admin.fetchTopicOffsets('in', { timeoutMs: 500 }),
       () => admin.resetOffsets({ groupId: 'g', topic: 'in' }, { timeoutMs: 1_000 }),
       () => admin.listGroups({ timeoutMs: 500 }),
       () => admin.describeLogDirs(undefined, { timeoutMs: 500 }),
