@@ -77,6 +77,8 @@ export const streamsCases: readonly StreamsCase[] = [
     ...hotKey,
     records: 2_000,
     stepMs: 200,
+    // Java writes only about half of the results here, so its time is no reference.
+    partitions: 1,
   }),
   one('KStream.leftJoin, stream', 'left right leftJoinStream to', [0.2, 0.7]),
   one('KStream.outerJoin', 'left right outerJoinStream to', [0.2, 1]),
